@@ -1,7 +1,7 @@
 import { expect, onTestFinished } from 'vitest';
-import { folderWith } from '../commands/advice/servers.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
 import { connectTo } from '../helpers/proxy-servers.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { testRiskyFix, waitForRepair } from './follow.ts';
 
 /** Starts a primary that has the order 1. */
@@ -72,7 +72,7 @@ async function startStandby(primary: PostgresServer, ...settings: readonly strin
 function select(servers: Readonly<Record<string, PostgresServer>>): readonly string[] {
   const members = Object.fromEntries(Object.entries(servers).map(([name, { port }]) => [name, `127.0.0.1:${port}`]));
   const config = JSON.stringify({ postgres: { members, user: 'postgres', password: postgresPassword } });
-  return ['--config', `${folderWith({ 'stack.yaml': config })}/stack.yaml`];
+  return ['--config', `${createTestFolder({ 'stack.yaml': config })}/stack.yaml`];
 }
 
 testRiskyFix('postgres.dropSlot', 'the other standby keeps its slot and its stream', async (waitForFix) => {

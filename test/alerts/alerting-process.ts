@@ -1,16 +1,12 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
 import { eventually } from '../helpers/stack.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { runMetrics } from '../metrics/run-metrics.ts';
 import { startWebhookReceiver } from './receiver.ts';
 
 /** Opens a webhook receiver and returns it with a function that starts a paws-top process that notifies it. */
 export async function setUpAlertReceiver() {
   const receiver = await startWebhookReceiver();
-  const state = mkdtempSync(join(tmpdir(), 'paws-top-alerts-'));
-  onTestFinished(() => rmSync(state, { recursive: true }));
+  const state = createTestFolder();
   const env = { XDG_STATE_HOME: state, PAWS_WEBHOOK_URL: receiver.url, PAWS_WEBHOOK_HEADER: 'X-Key: s3cret' };
   return {
     receiver,

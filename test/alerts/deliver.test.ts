@@ -1,5 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -9,6 +8,7 @@ import { openAlertOutbox } from '../../source/alerts/outbox.ts';
 import { type AlertReceiver, loadAlertReceiver } from '../../source/alerts/receivers.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
 import { stopped } from '../helpers/snapshots.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { startWebhookReceiver } from './receiver.ts';
 import { sanitizedHostileName, simulateAlertMessages, withHostileName } from './scenario.ts';
 
@@ -18,8 +18,7 @@ const attempt = { env: process.env, timeoutMs: 10_000, onSent() {} };
 const webhook = ({ url }: { readonly url: string }): AlertReceiver => ({ kind: 'webhook', url, headers: {} });
 
 function newPath(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-outbox-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, maxRetries: 5 }));
+  const folder = createTestFolder();
   return join(folder, 'outbox.json');
 }
 

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpsServer, get } from 'node:https';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -11,6 +11,7 @@ import { deliverAlert } from '../../source/alerts/deliver.ts';
 import type { AlertMessage } from '../../source/alerts/message.ts';
 import { createProxyAgent } from '../../source/base/http-proxy.ts';
 import { certificatesFor } from '../helpers/certificates.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { stopped } from '../helpers/snapshots.ts';
@@ -119,10 +120,9 @@ test('a rejection by the proxy is not mistaken for one by Slack, and the message
 
 test('a proxy that never responds is disconnected at the timeout, and the message stays queued', async () => {
   const closed = Promise.withResolvers<unknown>();
-  const silent = createServer((socket) => socket.resume().on('close', closed.resolve)).listen(0, '127.0.0.1');
-  onTestFinished(() => void silent.close());
-  await once(silent, 'listening');
-  const env = { HTTPS_PROXY: `127.0.0.1:${(silent.address() as AddressInfo).port}` };
+  const silent = createServer((socket) => socket.resume().on('close', closed.resolve));
+  const port = await listenForTest(silent);
+  const env = { HTTPS_PROXY: `127.0.0.1:${port}` };
   expect(await send(`https://127.0.0.1:${tlsPort}/`, env, 1_000)).toMatchObject({ isRetryable: true });
   await closed.promise;
 });

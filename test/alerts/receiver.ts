@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import type { AlertMessage } from '../../source/alerts/message.ts';
+import { listenOnLoopback } from '../helpers/listen.ts';
 
 type Request = {
   readonly path: string;
@@ -21,8 +21,7 @@ export async function startWebhookReceiver(
     const body = await text(request);
     answer(response, requests.push({ path: request.url ?? '', headers: request.headers, body, at: Date.now() }));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   const down = (): void => server.close().closeAllConnections();
   onTestFinished(down);
   return {

@@ -1,8 +1,6 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { redactedAppName } from '../../source/application/app.ts';
 import { createAppWriter } from '../../source/application/app-writes.ts';
 import { parseApps, type WritingApp } from '../../source/base/app.ts';
@@ -10,11 +8,12 @@ import { parseAppFlags } from '../../source/commands/drill/app-flags.ts';
 import { parseDrillFile } from '../../source/drills/file/drill-file.ts';
 import { formatJunit } from '../../source/drills/report/report-junit.ts';
 import { buildScorecard } from '../../source/drills/suite/scorecard.ts';
-import { createTemporaryFolder } from '../drills/measure/harness.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import { defaultFlagsOf } from '../helpers/flags.ts';
 import { rejudge } from '../helpers/judge.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { printRuns } from '../helpers/print-reports.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 describe('the settings', () => {
   const parseFile = (app: string) =>
@@ -110,9 +109,8 @@ async function startApp(answer: (copies: number, id: string) => Answer, readOpti
     const [status, body] = app.answer(app.copies.get(id) ?? 0, id);
     return response.writeHead(status).end(typeof body === 'string' ? body : JSON.stringify(body));
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/{id}`;
+  const port = await listenForTest(server);
+  const url = `http://127.0.0.1:${port}/{id}`;
   const writer = openWriter({ write: url, read: { url, ...readOptions } });
   for (let count = 0; count < 5; count += 1) await writer.write();
   await writer.stop();
@@ -213,7 +211,7 @@ test('an interrupt leaves the loss unknown', async () => {
 });
 
 test('commands can write and count', async () => {
-  const file = join(createTemporaryFolder(), 'orders');
+  const file = join(createTestFolder(), 'orders');
   const writer = openWriter({
     write: { command: `printf '{id}\\n{id}\\n' >> ${file}` },
     read: { command: `grep {id} ${file} | wc -l` },

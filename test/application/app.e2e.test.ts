@@ -1,9 +1,8 @@
 // @module-tag serial
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { DrillReport } from '../../source/model/drills/report.ts';
@@ -13,6 +12,7 @@ import { execInService, runDrillWithReport, startDrill } from '../helpers/drill.
 import { freePort } from '../helpers/programs.ts';
 import { readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
 import { containerOf, ensureStack, eventually, okReport } from '../helpers/stack.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 beforeAll(ensureStack);
 
@@ -52,8 +52,7 @@ test(
   'an application’s downtime matches that of an independent prober, and only a client pinned to the former Redis master is stranded',
   async () => {
     const url = `http://127.0.0.1:${await portOf('backend')}/ready`;
-    const folder = mkdtempSync(join(tmpdir(), 'paws-top-app-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = createTestFolder();
     const file = join(folder, 'survive.yaml');
     const steps = drills.map((drill) => `  - { drill: ${drill}, expect: { app: { outage: 30s, failed: 80% } } }\n`);
     writeFileSync(file, `app: { url: "${url}", text: '${healthyMarker}' }\nsteps:\n${steps.join('')}`);

@@ -1,10 +1,11 @@
 import { createServer } from 'node:http';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { discoverApps } from '../../source/application/discover-apps.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { thisMachine } from '../../source/platform/docker/machine.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import { stateFromSnapshot } from '../actions/fake-dependencies.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { container, healthySnapshot } from '../helpers/snapshots.ts';
 
 const bodies: Readonly<Record<string, string>> = { '/healthz': '{"status":"UP"}', '/ready': '<!doctype html>' };
@@ -16,10 +17,8 @@ async function application(...healthyPaths: readonly string[]) {
     requests.push(`${method} ${url}`);
     response.writeHead(healthyPaths.includes(url ?? '') ? 200 : 404).end(bodies[url ?? ''] ?? '');
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => void server.close());
-  const address = server.address();
-  return { requests, port: typeof address === 'object' && address !== null ? address.port : 0 };
+  const port = await listenForTest(server);
+  return { requests, port };
 }
 
 test('the published ports of database clients are probed with GET only, until a health check path responds', async () => {

@@ -1,14 +1,11 @@
-/** What counts as proof of an application's work, on one PostgreSQL server that is a plain process. */
-
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startMeasure } from '../drills/measure/harness.ts';
 import { runCli } from '../helpers/cli.ts';
+import { listenForTest, serveHttp } from '../helpers/listen.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
-import { serveHttp } from './serve.ts';
 
 let server: PostgresServer;
 beforeAll(async () => {
@@ -94,13 +91,12 @@ test("--yes is enough for a server's own loopback port, but not for a tunnel to 
     client.on('error', () => upstream.destroy());
     client.pipe(upstream).pipe(client);
   });
-  await once(tunnel.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void tunnel.close());
+  const tunnelPort = await listenForTest(tunnel);
   const drillAt = (port: number) =>
     runCli(['drill', 'postgres-demote', addressAt(port), '--yes', '--json'], { timeoutMs: 90_000 });
 
   const direct = await drillAt(server.port);
-  const tunnelled = await drillAt((tunnel.address() as AddressInfo).port);
+  const tunnelled = await drillAt(tunnelPort);
 
   expect(direct.stdout, direct.stderr).toContain('precondition.no-app');
   expect(tunnelled.stdout + tunnelled.stderr).toContain('usage.confirmation-required');

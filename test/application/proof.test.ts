@@ -15,7 +15,7 @@ import type { WritingSession } from '../../source/drills/run/session.ts';
 import { stackStateWith } from '../drills/stack-state.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 import { rejudge } from '../helpers/judge.ts';
-import { serveHttp } from './serve.ts';
+import { serveHttp } from '../helpers/listen.ts';
 
 const { signal } = new AbortController();
 const refused = { code: 'app.wrong-status', text: 'HTTP 500' };

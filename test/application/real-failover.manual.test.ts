@@ -6,10 +6,10 @@ import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DrillReport } from '../../source/model/drills/report.ts';
 import { runCli } from '../helpers/cli.ts';
+import { serveHttp } from '../helpers/listen.ts';
 import { ensureDebianPackages } from '../helpers/programs.ts';
 import { eventually } from '../helpers/stack.ts';
 import { createServers, freePorts, membersAt } from '../systems/versions/servers.ts';
-import { serveHttp } from './serve.ts';
 
 const host = '127.0.0.1';
 

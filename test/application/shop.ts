@@ -1,11 +1,9 @@
-/** An application on PostgreSQL that stores orders, correctly or with one deliberate bug. */
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import pg from 'pg';
 import { onTestFinished } from 'vitest';
 import { pause } from '../../source/base/wait.ts';
+import { listenOnLoopback } from '../helpers/listen.ts';
 
 export const shopToken = 'hush-of-the-shop';
 
@@ -62,7 +60,7 @@ export async function startShop(url: string, table: string, { bug = null as Bug 
       unfinished -= 1;
     }
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenOnLoopback(server);
   onTestFinished(async () => {
     isClosed = true;
     server.close().closeAllConnections();
@@ -70,7 +68,7 @@ export async function startShop(url: string, table: string, { bug = null as Bug 
     await Promise.all([...new Set([primary, replica])].map((pool) => pool.end()));
   });
 
-  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const origin = `http://127.0.0.1:${port}`;
   return {
     origin,
     flags: [

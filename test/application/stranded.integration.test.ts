@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { DrillReport } from '../../source/model/drills/report.ts';
 import { reserveAddresses } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
-import { foreignStackForFile } from '../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniServerSection } from '../helpers/foreign-stack.ts';
 import { cli } from '../helpers/pty.ts';
 import { docker, eventually, project as workerProject } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
@@ -32,10 +32,7 @@ x-pg: &pg
   image: paws-top/patroni
   command: [patroni, /patroni.yml]
   volumes: ["./patroni.yml:/patroni.yml:ro"]
-services:
-  etcd:
-    image: paws-top/etcd
-    command: etcd --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd:2379
+services:${etcdService}
   ${database('pg1')}
   ${database('pg2')}
   follows: ${client('follows pg1:5432 pg2:5432')}
@@ -49,13 +46,7 @@ scope: shop
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
 bootstrap: { dcs: { loop_wait: 1, ttl: 20, retry_timeout: 7, postgresql: { use_pg_rewind: true, parameters: { wal_keep_size: 1GB } } }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5, host replication all all md5 ] }
-postgresql:
-  listen: 0.0.0.0:5432
-  data_dir: /tmp/postgres
-  bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: [ no-sync, { checkpoint: fast } ]
-  parameters: { unix_socket_directories: /tmp, fsync: off, password_encryption: md5 }
-  authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
+${patroniServerSection('password_encryption: md5')}
 `,
 });
 

@@ -1,17 +1,11 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { checkOutputPath, writeFileAtomically } from '../../source/base/atomic-file.ts';
-
-function folder(): string {
-  const path = mkdtempSync(join(tmpdir(), 'paws-whole-'));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  return path;
-}
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 test('the file appears only once it is complete, and only its owner can read it', async () => {
-  const path = join(folder(), 'x.sql');
+  const path = join(createTestFolder(), 'x.sql');
   const result = await writeFileAtomically(path, async (file) => {
     file.write('half');
     expect(existsSync(path)).toBe(false);
@@ -24,7 +18,7 @@ test('the file appears only once it is complete, and only its owner can read it'
 });
 
 test('a failed write leaves no partial file and keeps the existing file unchanged', async () => {
-  const dir = folder();
+  const dir = createTestFolder();
   const path = join(dir, 'x.sql');
   writeFileSync(path, 'before');
   const failing = writeFileAtomically(path, async (file) => {
@@ -37,7 +31,7 @@ test('a failed write leaves no partial file and keeps the existing file unchange
 });
 
 test('a second concurrent write is rejected and does not disturb the first', async () => {
-  const path = join(folder(), 'x.sql');
+  const path = join(createTestFolder(), 'x.sql');
   await writeFileAtomically(path, async (file) => {
     const second = writeFileAtomically(path, async () => expect.fail('the second write must not start'));
     await expect(second).rejects.toMatchObject({ code: 'precondition.part-file-exists' });
@@ -48,7 +42,7 @@ test('a second concurrent write is rejected and does not disturb the first', asy
 });
 
 test('an unwritable path is reported by the advance check and by the write', async () => {
-  const dir = folder();
+  const dir = createTestFolder();
   writeFileSync(join(dir, 'file'), '');
   expect(await checkOutputPath(join(dir, 'none', 'x'))).toEqual({
     exists: false,

@@ -1,15 +1,14 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 const { formatLauncher } = await import(join(import.meta.dirname, '../../source/build/launcher.mjs'));
 
 test("npm's shims for Windows start Node.js, and keep it from reading --env-file", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-shims-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   writeFileSync(join(folder, 'cli.js'), formatLauncher('win32'));
 
   const npmFolder = execFileSync('npm', ['exec', '--call', 'printenv npm_execpath'], { cwd: folder }).toString().trim();

@@ -1,7 +1,7 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 type BundledPackage = Readonly<{ name: string; version: string; license: string; author: string; folder: string }>;
 type LicencesModule = { formatLicences(packages: readonly BundledPackage[]): string };
@@ -11,9 +11,7 @@ const { formatLicences }: LicencesModule = await import(join(root, 'source/build
 const terms = 'Copyright (c) Ann\n\nThe software is provided "as is".';
 
 function createPackage(files: Readonly<Record<string, string>>, name = 'example', license = 'MIT'): BundledPackage {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-licence-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const [file, text] of Object.entries(files)) writeFileSync(join(folder, file), text);
+  const folder = createTestFolder(files);
   return { name, version: '1.2.3', license, author: 'Ann', folder };
 }
 

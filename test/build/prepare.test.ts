@@ -1,16 +1,15 @@
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const asWindows = "--import=data:text/javascript,Object.defineProperty(process,'platform',{value:'win32'})";
 
 /** Runs prepare.mjs in a clone without node_modules, where it cannot start npm. */
 function prepare(args: readonly string[], env: Record<string, string> = {}) {
-  const cwd = mkdtempSync(join(tmpdir(), 'paws-top-prepare-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const cwd = createTestFolder();
   cpSync(join(root, 'source/build'), join(cwd, 'source/build'), { recursive: true });
   cpSync(join(root, 'package.json'), join(cwd, 'package.json'));
   writeFileSync(join(cwd, 'package-lock.json'), '{}');

@@ -1,11 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 import { defaultScreenFlags } from '../helpers/flags.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 import { labelled } from '../platform/containers.ts';
 
@@ -24,8 +24,7 @@ vi.mock('../../source/platform/compose/compose.ts', async (importOriginal) => {
 });
 
 test('the start of a project that the screen has not seen before is no incident', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-first-start-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const path = join(folder, 'compose.yaml');
   const commands = { cache: 'redis-server', copy: 'redis-server --replicaof cache 6379' };
   const services = Object.entries(commands).map(([name, command]) => `${name}: { image: redis, command: ${command} }`);

@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 import { standardEngineRoutes, startFakeHttpEngine } from '../platform/http-engine.ts';
 
@@ -13,8 +13,7 @@ const cli = join(import.meta.dirname, '../../source/cli.ts');
 test.each(['SIGINT', 'SIGTERM'] as const)(
   '%s ends down within a second, even if its child process ignores the signal',
   async (signal) => {
-    const folder = mkdtempSync(join(tmpdir(), 'paws-top-interrupted-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = createTestFolder();
     const started = join(folder, 'started');
     writeFileSync(join(folder, 'docker'), `#!/bin/sh\n(trap "" TERM; touch ${started}; exec sleep 3) &\nwait\n`, {
       mode: 0o755,

@@ -1,8 +1,7 @@
 /** Which services a watch leaves out, because a save could cost a server its data. A script stands in for Compose. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { planWatch, type WatchPlan } from '../../source/compose-watch/plan.ts';
 import { loadComposeProject } from '../../source/platform/compose/compose.ts';
@@ -15,6 +14,7 @@ import { startsStatefulServer } from '../../source/systems/find/recognise.ts';
 import { errorWithCode } from '../helpers/code-matchers.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 type Service = {
   readonly definition: object;
@@ -65,8 +65,7 @@ function define(name: string, { definition, argv, mount }: Service): object {
 
 async function plan(services: Readonly<Record<string, Service>>, situation: Situation = {}): Promise<WatchPlan | null> {
   const { named = null } = situation;
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-watch-plan-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const entries = Object.entries(services);
   const file = {
     services: Object.fromEntries(entries.map(([name, service]) => [name, define(name, service)])),

@@ -1,8 +1,7 @@
 /** The life of Compose's process, with a shell script in its place. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readProcessIdentity } from '../../source/base/process/identity.ts';
@@ -10,13 +9,8 @@ import type { WatchLine } from '../../source/compose-watch/output.ts';
 import { assertNoOtherWatch } from '../../source/platform/compose/watch-lock.ts';
 import { errorWithCode } from '../helpers/code-matchers.ts';
 import { killProcess } from '../helpers/stop-process.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { startScriptAsCompose } from './script-as-compose.ts';
-
-function createFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-watch-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
 
 /** Like Compose, it runs as a child of the Docker CLI, and writes its process id to the lock. */
 const watching = `sh -c 'echo $$ >shop.pid; echo "Watch enabled"; while :; do sleep 1; done' docker-compose watch; exit`;
@@ -25,7 +19,7 @@ const readPid = (folder: string): number => Number(readFileSync(join(folder, 'sh
 test('Compose is told to start nothing, and its output on both streams arrives in order and without secrets', async () => {
   const lines: WatchLine[] = [];
   const script = `echo "$*"; echo "token $API_TOKEN" >&2; ${watching}`;
-  const watch = await startScriptAsCompose(createFolder(), script, (line) => lines.push(line));
+  const watch = await startScriptAsCompose(createTestFolder(), script, (line) => lines.push(line));
   await watch.stop();
 
   expect(lines.slice(0, 3)).toEqual([
@@ -36,12 +30,12 @@ test('Compose is told to start nothing, and its output on both streams arrives i
 });
 
 test("a refusal is reported in Compose's words", async () => {
-  const start = startScriptAsCompose(createFolder(), 'echo "process with PID 7 is still running" >&2; exit 1');
+  const start = startScriptAsCompose(createTestFolder(), 'echo "process with PID 7 is still running" >&2; exit 1');
   await expect(start).rejects.toMatchObject(errorWithCode('rejected.command-failed', 'PID 7'));
 });
 
 test('a suspended watch is ended by stop, and holds the lock until then', async () => {
-  const folder = createFolder();
+  const folder = createTestFolder();
   const env = { ...process.env, XDG_RUNTIME_DIR: folder };
   const watch = await startScriptAsCompose(folder, watching);
   onTestFinished(watch.stop);
@@ -55,7 +49,7 @@ test('a suspended watch is ended by stop, and holds the lock until then', async 
 });
 
 test('a suspended watch ends when paws-top gets SIGKILL', async () => {
-  const folder = createFolder();
+  const folder = createTestFolder();
   const program = `
     const { startScriptAsCompose } = await import(process.argv[1]);
     (await startScriptAsCompose(process.argv[2], process.argv[3])).suspend();
@@ -71,7 +65,7 @@ test('a suspended watch ends when paws-top gets SIGKILL', async () => {
 });
 
 test('a lock whose number another program has got is called stale, and the printed command frees it', async () => {
-  const folder = createFolder();
+  const folder = createTestFolder();
   const env = { ...process.env, XDG_RUNTIME_DIR: folder };
   const other = spawn('sleep', ['600']);
   onTestFinished(() => killProcess(other));

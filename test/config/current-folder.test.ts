@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
@@ -10,6 +9,7 @@ import type { ContainerDetails } from '../../source/platform/container.ts';
 import { loadStackProjectFile } from '../../source/systems/find/project-config.ts';
 import { runStackDiscovery } from '../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { labelled } from '../platform/containers.ts';
 import { errorWith } from '../platform/error-with.ts';
 import { allowFile } from '../trust/allow-file.ts';
@@ -21,7 +21,7 @@ const otherFolder = (name = '') => join(root, 'elsewhere', name);
 redirectWarnings((text) => warnings.push(text));
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'paws-folder-'));
+  root = createTestFolder();
   for (const folder of [here(), otherFolder()]) mkdirSync(folder);
   vi.spyOn(process, 'cwd').mockReturnValue(here());
   warnings = [];
@@ -29,7 +29,6 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
-  rmSync(root, { recursive: true });
 });
 
 const folderLabel = 'com.docker.compose.project.working_dir';

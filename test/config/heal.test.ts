@@ -1,5 +1,4 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StackError, toProblem } from '../../source/base/errors.ts';
@@ -11,6 +10,7 @@ import type { MemberAccess } from '../../source/model/access.ts';
 import type { JournalEntry, UndoStep } from '../../source/systems/contract/drills/types.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 import { defaultScreenFlags } from '../helpers/flags.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { labelled } from '../platform/containers.ts';
 
 // The undo reports the password that it would use for redis1.
@@ -26,14 +26,13 @@ let warnings: string[] = [];
 redirectWarnings((text) => warnings.push(text));
 
 beforeEach(() => {
-  root = realpathSync(mkdtempSync(join(tmpdir(), 'paws-heal-')));
+  root = realpathSync(createTestFolder());
   warnings = [];
 });
 afterEach(() => {
   process.chdir(start);
   vi.restoreAllMocks();
   vi.unstubAllEnvs();
-  rmSync(root, { recursive: true });
 });
 
 /** Changes to a new directory, and writes the file there if `text` is given. */

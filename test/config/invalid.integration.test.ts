@@ -1,9 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 
 const project = 'invalid-project-file';
 const stack = foreignStackForFile(project, {
@@ -17,8 +17,7 @@ services:
     healthcheck: { disable: true }
 `,
 });
-const state = mkdtempSync(join(tmpdir(), 'paws-top-invalid-'));
-afterAll(() => rmSync(state, { recursive: true }));
+const state = createSuiteFolder();
 const run = (...args: readonly string[]) => runCli([...args, '--project', project], { env: { XDG_STATE_HOME: state } });
 
 test('commands report an invalid project file rather than a missing stack, and down still works', async () => {

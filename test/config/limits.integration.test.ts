@@ -1,17 +1,16 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, constants, mkdtempSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, constants, openSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 import { checkSpeedGoal, expectWithinMs } from '../helpers/time-limits.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-limits-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 const env = { XDG_STATE_HOME: folder, DOCKER_HOST: `unix://${folder}/no-engine.sock` };
 
 function fileWith(name: string, text: string, size = text.length): string {

@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseProjectFile } from '../../source/config/project-file.ts';
 import { readText } from '../../source/config/text-file.ts';
 import { openDrillFile } from '../../source/drills/file/drill-file.ts';
@@ -9,9 +8,9 @@ import { readEnvFile } from '../../source/platform/compose/env-file.ts';
 import { readKubeconfig } from '../../source/platform/kubernetes/client/kubeconfig.ts';
 import { readLocalConfiguration } from '../../source/systems/patroni/start/configuration.ts';
 import { systems } from '../../source/systems/systems.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-saved-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 
 type Sample = {
   readonly name: string;

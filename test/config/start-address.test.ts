@@ -1,8 +1,7 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: the inputs use Compose's syntax for variables
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { resolveAdvertisedHost } from '../../source/base/members.ts';
 import { parseArguments } from '../../source/commands/arguments.ts';
 import { selectStartAddresses } from '../../source/commands/hosts.ts';
@@ -17,9 +16,9 @@ import { readEtcdctlAddress, readLocalConfiguration } from '../../source/systems
 import { readPasswordFile, resolveLibpqSettings, resolveStartLogins } from '../../source/systems/postgres/libpq.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { defaultScreenFlags } from '../helpers/flags.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-top-start-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 function write(name: string, text: string, mode = 0o600): string {
   writeFileSync(join(folder, name), text, { mode });
   return join(folder, name);

@@ -1,10 +1,10 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, projectArgs } from '../helpers/stack.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { startTestDrill } from '../journal/interrupted-drill.ts';
 
 beforeAll(ensureStack);
@@ -38,8 +38,7 @@ test('quorum loss blocks all writes and makes status exit 2 until it is healed, 
 });
 
 test('writes may continue until the last of the faults that break the quorum', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'paws-top-drill-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const folder = createTestFolder();
   const faults = [
     { fault: 'kill', target: 'etcd.follower' },
     { fault: 'kill', target: 'etcd.leader', after: '2s' },

@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { createDrillController } from '../../source/drills/controller.ts';
 import { createDrillRunner, type DrillRunner } from '../../source/drills/runner.ts';
 import type { DrillReport } from '../../source/model/drills/report.ts';
 import type { DrillContext, DrillProgress } from '../../source/systems/contract/drills/types.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { progress } from '../ui/screens/fake-drills.ts';
 import { viewOf } from '../ui/screens/screen.ts';
 
@@ -55,8 +53,7 @@ test('a finished drill can be dismissed while its report is being saved, but a r
 });
 
 test('a drill reports the preparing stage immediately, before any member is queried', async () => {
-  const state = mkdtempSync(join(tmpdir(), 'paws-top-drills-'));
-  onTestFinished(() => rmSync(state, { recursive: true }));
+  const state = createTestFolder();
   const discoverMembers = () => Promise.reject(new Error('discovery failed'));
   const context = {
     env: { XDG_STATE_HOME: state },

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
+import { listenOnLoopback } from '../helpers/listen.ts';
 
 export type FakeHttp = { readonly port: number; readonly requests: readonly { path: string; body: unknown }[] };
 type FakeResponse = { readonly status?: number; readonly body: unknown };
@@ -21,12 +21,12 @@ export async function startHttp(
     response.writeHead(result.status ?? 200);
     response.end(typeof result.body === 'string' ? result.body : JSON.stringify(result.body));
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const port = await listenOnLoopback(server);
   onTestFinished(() => {
     server.closeAllConnections();
     server.close();
   });
-  return { port: (server.address() as AddressInfo).port, requests };
+  return { port, requests };
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');

@@ -1,6 +1,5 @@
 /** What the guard reads about a server that is going to start. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -24,6 +23,7 @@ import {
 import type { IgnoredData } from '../../source/systems/contract/data-rules.ts';
 import { postgresDataRules } from '../../source/systems/postgres/data.ts';
 import { redisDataRules } from '../../source/systems/redis/data.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { containerWith } from '../platform/containers.ts';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -41,12 +41,6 @@ function redis(
     ...containerWith({ argv: ['redis-server', '--dir', '/data'], container: { name: 'cache', ...container } }),
     ...more,
   };
-}
-
-function createFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-starts-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
 }
 
 /** The lines are a second apart, and the first is at 1 s. */
@@ -150,7 +144,7 @@ const shutdown = ['User requested shutdown', 'Calling fsync() on the AOF file', 
 
 function useEmptyState(): void {
   const { XDG_STATE_HOME } = process.env;
-  process.env.XDG_STATE_HOME = createFolder();
+  process.env.XDG_STATE_HOME = createTestFolder();
   onTestFinished(() => {
     if (XDG_STATE_HOME === undefined) delete process.env.XDG_STATE_HOME;
     else process.env.XDG_STATE_HOME = XDG_STATE_HOME;
@@ -201,7 +195,7 @@ test('a failed removal stops following the logs at once', async () => {
 });
 
 test("a mounted file is read on the host, if that is the engine's and the file is small", async () => {
-  const folder = createFolder();
+  const folder = createTestFolder();
   writeFileSync(join(folder, 'small'), Buffer.alloc(2 ** 20, 'a'));
   writeFileSync(join(folder, 'large'), Buffer.alloc(2 ** 20 + 1, 'a'));
   async function read(name: string, parts: object, type = 'bind') {

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { cli, plainEnvironment } from './pty.ts';
 
 export type CliResult = {
@@ -40,6 +41,19 @@ export async function runCli(args: readonly string[], options: CliOptions = {}):
     }),
   ]);
   return { code, signal, stdout, stderr, ms: performance.now() - begun };
+}
+
+/** Starts the built CLI without a terminal. `output` grows as it prints. The caller ends the process. */
+export function startCli(args: readonly string[], { cwd, env }: Pick<CliOptions, 'cwd' | 'env'> = {}) {
+  const child = spawn(process.execPath, [cli, ...args], { cwd, env: plainEnvironment(env) });
+  const output = { stdout: '', stderr: '' };
+  for (const name of ['stdout', 'stderr'] as const) {
+    child[name].setEncoding('utf8').on('data', (text: string) => {
+      output[name] += text;
+    });
+  }
+  const closed = once(child, 'close') as Promise<[code: number | null, signal: NodeJS.Signals | null]>;
+  return { child, output, closed };
 }
 
 async function textOf(stream: NodeJS.ReadableStream | null): Promise<string> {

@@ -142,3 +142,12 @@ postgresql:
   parameters: { unix_socket_directories: /tmp, fsync: off }
   authentication: { superuser: { username: postgres, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `;
+
+/** The section `postgresql` of a file that several Patroni members share. The superuser is `boss`. */
+export const patroniServerSection = (...parameters: readonly string[]): string => `postgresql:
+  listen: 0.0.0.0:5432
+  data_dir: /tmp/postgres
+  bin_dir: /usr/lib/postgresql/15/bin
+  basebackup: [ no-sync, { checkpoint: fast } ]
+  parameters: { ${['unix_socket_directories: /tmp', 'fsync: off', ...parameters].join(', ')} }
+  authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }`;

@@ -5,7 +5,7 @@ import { appendFile, chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import pg from 'pg';
+import { queryPostgres } from './postgres-client.ts';
 import { ensureDebianPackages, freePort } from './programs.ts';
 
 export const postgresBin = '/usr/lib/postgresql/15/bin';
@@ -53,17 +53,8 @@ export async function startPostgres({
     control,
     log: (): Promise<string> => readFile(logFile, 'utf8'),
     /** Runs SQL on a new connection and returns the rows of its last statement. */
-    async query(sql: string, database = 'postgres'): Promise<Record<string, unknown>[]> {
-      const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres', password: postgresPassword, database });
-      // A test may stop the server at any time. The connection's error then also rejects the query.
-      client.on('error', () => {});
-      await client.connect();
-      try {
-        return [await client.query(sql)].flat().at(-1)?.rows ?? [];
-      } finally {
-        await client.end();
-      }
-    },
+    query: (sql: string, database = 'postgres'): Promise<Record<string, unknown>[]> =>
+      queryPostgres({ port, user: 'postgres', password: postgresPassword, database }, sql),
     async stop(): Promise<void> {
       // A test may have stopped it already.
       await control('stop', '-m', 'immediate').catch(() => {});

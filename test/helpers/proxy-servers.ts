@@ -4,8 +4,9 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import pg from 'pg';
+import type pg from 'pg';
 import { pollUntil } from '../../source/base/wait.ts';
+import { connectPostgres } from './postgres-client.ts';
 import { postgresPassword } from './postgres-server.ts';
 import { ensureDebianPackages, freePort } from './programs.ts';
 import { killProcess } from './stop-process.ts';
@@ -85,9 +86,6 @@ export async function startPgbouncer(ini: string, files: Files = {}, command: re
 }
 
 /** Connects as `postgres`. The caller closes the client. */
-export async function connectTo(port: number, database: string): Promise<pg.Client> {
-  const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres', password: postgresPassword, database });
-  client.on('error', () => undefined);
-  await client.connect();
-  return client;
+export function connectTo(port: number, database: string): Promise<pg.Client> {
+  return connectPostgres({ port, user: 'postgres', password: postgresPassword, database });
 }

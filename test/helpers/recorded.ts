@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
@@ -13,6 +12,7 @@ import { secretsFilePath } from '../../source/platform/compose/secrets.ts';
 import { assessSnapshot as assess } from '../../source/stack/assess.ts';
 import { plainEnvironment } from './pty.ts';
 import { eventually, project } from './stack.ts';
+import { createTestFolder } from './temporary-folder.ts';
 
 /** One view published by the monitor of a recording process. */
 export type PublishedView = { readonly at: number; readonly report: Report; readonly events: number };
@@ -26,8 +26,7 @@ export type RecordingProcess = {
 
 /** Starts a process that records the test stack and also logs each view it publishes. Resolves once the stack is healthy. */
 export async function startRecording(): Promise<RecordingProcess> {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-record-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const [file, kept] = [join(folder, 'recording'), join(folder, 'served')];
   const child = spawn(process.execPath, [join(import.meta.dirname, 'serving-recorder.ts'), file, kept, project], {
     env: plainEnvironment(),

@@ -1,13 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
 import type { JournalEntry } from '../../source/systems/contract/drills/types.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 /** Returns an environment with a temporary state directory for one test. */
 export function tempStateEnv(): NodeJS.ProcessEnv {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-journal-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = createTestFolder();
   return { ...process.env, XDG_STATE_HOME: folder };
 }
 

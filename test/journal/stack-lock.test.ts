@@ -1,16 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { lockForFaults } from '../../source/journal/stack-lock.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 /** Without `containers`, it is the whole project. */
 type Scope = { readonly project: string; readonly containers?: readonly string[] };
 
 /** Returns a function that takes locks in a new state directory. */
 function createLocker() {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-lock-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   return (scope: Scope) => lockForFaults({ ...scope, env: { XDG_STATE_HOME: folder } });
 }
 

@@ -14,18 +14,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { listLogArchive, readArchivedLines } from '../../source/logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../source/logs/archive/archive-write.ts';
 import type { LineKind, LogTimestamp } from '../../source/logs/types.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 type Written = { kind: LineKind; at: LogTimestamp; text: Buffer };
-
-function directory(): string {
-  const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
-  return dir;
-}
 
 const startedAt = Date.UTC(2026, 10, 23, 21, 10, 57, 123);
 const line = (source: number, { kind, at, text }: Written) => ({ source, kind, at, entry: at, text, cut: 0 });
@@ -90,7 +85,7 @@ test('arbitrary lines are read back unchanged across rotated files', async () =>
 });
 
 test('archive files are gzipped text, named by service and start time, and readable only by the owner', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage });
   writer.add(line(0, numbered(0)));
   writer.add({ ...line(0, { ...numbered(1), kind: 'err' }), cut: 1_234 });
@@ -109,7 +104,7 @@ test('archive files are gzipped text, named by service and start time, and reada
 });
 
 test('flushed lines are readable even if the writer was never closed', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage });
   const lines = Array.from({ length: 500 }, (_, index) => numbered(index));
   for (const each of lines) writer.add(line(0, each));
@@ -125,7 +120,7 @@ test('flushed lines are readable even if the writer was never closed', async () 
 });
 
 test('a corrupt file is read up to the corruption, with a warning', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage });
   for (let number = 0; number < 20_000; number++) writer.add(line(0, numbered(number)));
   await writer.close();
@@ -142,7 +137,7 @@ test('a corrupt file is read up to the corruption, with a warning', async () => 
 });
 
 test('since and tail skip older lines across files', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: failOnMessage, rotateBytes: 1_000 });
   for (let number = 0; number < 300; number++) {
     writer.add(line(0, numbered(number * 100)));
@@ -161,7 +156,7 @@ test('since and tail skip older lines across files', async () => {
 });
 
 test('over the size limit, the oldest files are removed with a notice, but never the open one', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   const messages: string[] = [];
   const limit = 100_000;
   const writer = await openArchiveWriter({
@@ -198,7 +193,7 @@ test('over the size limit, the oldest files are removed with a notice, but never
 });
 
 test('files that are not archives are listed as foreign and ignored', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   writeFileSync(join(dir, 'notes.txt'), 'mine');
   writeFileSync(join(dir, 'web1.20261123T211057.123Z.log.gz'), ''); // empty, as if its writer was killed immediately
   writeFileSync(join(dir, 'web0.20261123T211057.123Z.log.gz'), 'not compressed at all');
@@ -211,7 +206,7 @@ test('files that are not archives are listed as foreign and ignored', async () =
 });
 
 test('two writers that start in the same millisecond use separate files', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   for (const container of ['paws-web-1', 'paws-web-2']) {
     const writer = await openArchiveWriter({
       dir,
@@ -229,7 +224,7 @@ test('two writers that start in the same millisecond use separate files', async 
 });
 
 test('if the open file is removed, writing continues in a new file', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   const messages: string[] = [];
   const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, print: (line) => messages.push(line) });
   writer.add(line(0, numbered(0)));
@@ -246,7 +241,7 @@ test('if the open file is removed, writing continues in a new file', async () =>
 test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(300)])(
   'the archive file stays inside the directory for the service name %j',
   async (service) => {
-    const dir = directory();
+    const dir = createTestFolder();
     const writer = await openArchiveWriter({
       dir,
       limit: 2 ** 30,
@@ -262,7 +257,7 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
 );
 
 test('reading a file without newlines stops at the line length limit', async () => {
-  const dir = directory();
+  const dir = createTestFolder();
   writeFileSync(join(dir, 'zeros.gz'), gzipSync(Buffer.alloc(2 ** 25)));
   const messages: string[] = [];
   await readArchivedLines({

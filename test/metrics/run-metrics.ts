@@ -1,18 +1,12 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
-import { cli, plainEnvironment } from '../helpers/pty.ts';
+import { startCli } from '../helpers/cli.ts';
 import { eventually, projectArgs } from '../helpers/stack.ts';
 import { stopProcess } from '../helpers/stop-process.ts';
 
 /** Runs `paws-top metrics` on the stack for the duration of a test. Resolves when it has printed a verdict. */
 export async function runMetrics(args: readonly string[], env: Readonly<Record<string, string>>) {
-  const child = spawn(process.execPath, [cli, 'metrics', '--listen', '0', ...projectArgs, ...args], {
-    env: plainEnvironment(env),
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let stderr = '';
-  child.stderr.on('data', (chunk: Buffer) => (stderr += chunk));
+  const { child, output } = startCli(['metrics', '--listen', '0', ...projectArgs, ...args], { env });
   const exit = once(child, 'exit');
   const end = async (signal: NodeJS.Signals): Promise<number | null> => {
     child.kill(signal);
@@ -20,12 +14,12 @@ export async function runMetrics(args: readonly string[], env: Readonly<Record<s
   };
   onTestFinished(() => stopProcess(child));
   const url = await eventually(
-    () => /metrics at (\S+).*: (ok|degraded|down|unknown)/s.exec(stderr)?.[1] ?? null,
+    () => /metrics at (\S+).*: (ok|degraded|down|unknown)/s.exec(output.stderr)?.[1] ?? null,
     30_000,
   );
   return {
     end,
-    stderr: (): string => stderr,
+    stderr: (): string => output.stderr,
     value: async (series: string): Promise<number> =>
       Number.parseFloat((await (await fetch(url)).text()).split(`\npaws_top_${series} `)[1] ?? ''),
   };

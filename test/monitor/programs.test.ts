@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createLocalProgramFinder } from '../../source/monitor/clients/programs.ts';
 import { hasProc } from '../helpers/proc.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { startServer } from '../systems/fake-server.ts';
 
 test.for([
@@ -15,8 +15,7 @@ test.for([
   ['pgbouncer', 'pooler', true],
 ] as const)('%s %s is a client: %s', async ([argv0, script, isClient]) => {
   const { port } = await startServer(() => {});
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-program-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   writeFileSync(join(folder, script), `require('net').connect(${port}, '127.0.0.1', () => console.log('connected'))`);
   const child = spawn(process.execPath, [join(folder, script)], { argv0 });
   onTestFinished(() => void child.kill());

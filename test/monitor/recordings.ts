@@ -1,5 +1,3 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
@@ -11,11 +9,11 @@ import { createStore } from '../../source/monitor/store.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 /** Returns a path in a temporary directory that is removed after the test. */
 export function tempRecordingPath(name = 'recording'): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-recording-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = createTestFolder();
   return join(folder, name);
 }
 

@@ -1,17 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Member } from '../../source/base/topology.ts';
 import { SavedLinks } from '../../source/monitor/members/saved-links.ts';
 import * as h from '../helpers/snapshots.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 beforeEach(() => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-links-'));
+  const folder = createTestFolder();
   vi.stubEnv('XDG_STATE_HOME', folder);
   onTestFinished(() => {
     vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true });
   });
 });
 

@@ -1,10 +1,10 @@
 /** Runs the GitHub action's drill step, with a stand-in for paws-top. */
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { execa } from 'execa';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 type Values = Readonly<Record<string, string>>;
 type Step = { readonly id?: string; readonly run: string; readonly env?: Values };
@@ -25,8 +25,7 @@ const action: Action = parse(readFileSync(join(actionPath, 'action.yml'), 'utf8'
 
 /** `scripts` has the stand-in's shell code for each command of paws-top. The other commands succeed. */
 async function runDrillStep(inputs: Values, scripts: Values = {}): Promise<StepResult> {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-action-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const cases = Object.entries(scripts).map(([command, script]) => `${command}) ${script};;`);
   const standIn = `#!/bin/sh\nprintf '%s\\t' "$@" >> calls\necho >> calls\ncase $1 in ${cases.join(' ')} esac\n`;
   writeFileSync(join(folder, 'paws-top'), standIn, { mode: 0o755 });

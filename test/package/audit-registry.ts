@@ -1,9 +1,7 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { createGunzip } from 'node:zlib';
-import { onTestFinished } from 'vitest';
+import { listenForTest } from '../helpers/listen.ts';
 
 type AuditRegistry = {
   readonly url: string;
@@ -20,7 +18,6 @@ export async function startAuditRegistry(): Promise<AuditRegistry> {
     Object.assign(submitted, await json(request.pipe(createGunzip())));
     return response.end(JSON.stringify({ 'pg-protocol': [advisory] }));
   });
-  onTestFinished(() => void registry.close());
-  await once(registry.listen(0, '127.0.0.1'), 'listening');
-  return { url: `http://127.0.0.1:${(registry.address() as AddressInfo).port}`, submitted };
+  const port = await listenForTest(registry);
+  return { url: `http://127.0.0.1:${port}`, submitted };
 }

@@ -1,12 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-top-code-'));
+const folder = createSuiteFolder();
 const cache = join(folder, 'paws-top/status.code');
-afterAll(() => rmSync(folder, { recursive: true }));
 
 async function run(args: string, home = folder) {
   const { code, stdout, stderr } = await runCli(args.split(' '), { env: { XDG_CACHE_HOME: home } });

@@ -1,11 +1,12 @@
-import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectPlatform } from '../../source/platform/connect.ts';
 import { connectToFirstEngine } from '../../source/platform/docker/connect.ts';
 import { toEngineError } from '../../source/platform/docker/request.ts';
+import { listenForTest } from '../helpers/listen.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 import { errorWith } from './error-with.ts';
 import { closesMidResponse, hangs, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
@@ -77,8 +78,7 @@ test('if no address responds, the error lists them all and gives advice', async 
 });
 
 test('a stale socket is reported as connection refused', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'stale-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const path = join(folder, 'x.sock');
   writeFileSync(path, '');
   expect(await connectError(path)).toMatchObject({
@@ -88,10 +88,8 @@ test('a stale socket is reported as connection refused', async () => {
 });
 
 test('a server that does not speak HTTP or is not an engine is rejected', async () => {
-  const server = createServer((socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n')).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await new Promise((resolve) => server.once('listening', resolve));
-  const { port } = server.address() as { port: number };
+  const server = createServer((socket) => socket.end('SSH-2.0-OpenSSH_9.2\r\n'));
+  const port = await listenForTest(server);
   expect(await connectError(`tcp://127.0.0.1:${port}`)).toMatchObject({
     kind: 'no-engine',
     cause: { kind: 'garbage', message: expect.stringContaining('HTTP') },

@@ -1,12 +1,11 @@
-import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { ContainerEvent } from '../../source/platform/container.ts';
 import { connectEngines } from '../../source/platform/docker/connect.ts';
 import { listAllContainersOn } from '../../source/platform/listing.ts';
 import type { ContainerPlatform } from '../../source/platform/platform.ts';
 import { isUninspected } from '../../source/platform/platform.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { loadCapturedInspects } from './containers.ts';
 import { errorWith } from './error-with.ts';
 import { closesMidResponse, hangs, type Routes, standardEngineRoutes, startFakeHttpEngine } from './http-engine.ts';
@@ -222,9 +221,8 @@ test('a redirect is not followed', async () => {
     followed += 1;
     response.end('{}');
   });
-  await once(target.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void target.close());
-  const location = `http://127.0.0.1:${(target.address() as AddressInfo).port}/`;
+  const port = await listenForTest(target);
+  const location = `http://127.0.0.1:${port}/`;
   const redirects = (_: unknown, response: ServerResponse) => response.writeHead(301, { location }).end();
 
   const engine = await connected({ '/containers/a/json': redirects, '/containers/a/exec': redirects });

@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { readEnvFile } from '../../source/platform/compose/env-file.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 import { errorWith } from './error-with.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-env-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 const path = join(folder, '.env');
 function read(text: string | Uint8Array, given: Record<string, string> = {}): Promise<Record<string, string>> {
   writeFileSync(path, text);

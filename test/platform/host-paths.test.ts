@@ -1,10 +1,10 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { observeVariables } from '../../source/platform/compose/project/shell-values.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { isSamePath } from '../../source/platform/host-paths.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 /** How Docker Desktop reports /var/run/docker.sock in WSL. */
 const hashed =
@@ -22,8 +22,7 @@ test.each([
 });
 
 test('links are followed, and the file system decides whether letter case matters', () => {
-  const root = mkdtempSync(join(tmpdir(), 'paws-top-paths-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = createTestFolder();
   mkdirSync(join(root, 'Shop'));
   symlinkSync('Shop', join(root, 'link'));
   expect(isSamePath(join(root, 'link/new'), join(root, 'Shop/new'))).toBe(true);

@@ -1,13 +1,11 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { RunSubprocess, SubprocessOptions } from '../../source/base/process/run.ts';
 import { shippedComposeDir } from '../../source/platform/compose/shipped.ts';
 import { hashBuildContext } from '../../source/platform/docker/deploy/images-context.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { ensureNettoolsImage } from '../../source/platform/docker/faults/nettools.ts';
 import { findStack } from '../../source/systems/find/stacks.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 const image = 'paws-top/nettools:latest';
 
@@ -30,8 +28,7 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
     options.onLine?.('Step 3/7 : RUN apt-get update');
     return world.fails ? answer(1, '', 'first\nno space left') : answer(0);
   };
-  const home = mkdtempSync(join(tmpdir(), 'paws-top-nettools-'));
-  onTestFinished(() => rmSync(home, { recursive: true }));
+  const home = createTestFolder();
   const steps: string[] = [];
   const tools = { run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
   const env = { XDG_STATE_HOME: home };

@@ -1,9 +1,9 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { buffer, text } from 'node:stream/consumers';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { connectEngines } from '../../source/platform/docker/connect.ts';
 import { resolveContainerEndpoint } from '../../source/platform/endpoints.ts';
@@ -14,6 +14,7 @@ import { ensureExecTunnel } from '../../source/platform/tunnel.ts';
 import { findDashboardServer } from '../../source/systems/find/dashboards.ts';
 import { runCli } from '../helpers/cli.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { ensureDebianPackages } from '../helpers/programs.ts';
 import { eventually } from '../helpers/stack.ts';
 import { startSshd } from './remote/sshd.ts';
@@ -62,12 +63,7 @@ async function sendFromThisProcess(port: number, command: string, ...args: strin
   return client.call(command, ...args).finally(() => client.disconnect());
 }
 
-async function listen(onConnection: (socket: Socket) => void): Promise<number> {
-  const server = createServer(onConnection).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  return (server.address() as AddressInfo).port;
-}
+const listen = (onConnection: (socket: Socket) => void): Promise<number> => listenForTest(createServer(onConnection));
 
 const forwardedPort = async (): Promise<number> => (await resolveContainerEndpoint(remote, redis, 6379))?.port ?? 0;
 

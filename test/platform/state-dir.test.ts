@@ -1,7 +1,6 @@
-import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   engineDirName,
   projectStateDir,
@@ -9,16 +8,11 @@ import {
   writeInStateDir,
   writePrivateFile,
 } from '../../source/platform/state-dir.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { tempStateEnv } from '../journal/journal-entries.ts';
 
-function temporaryFolder() {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-state-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
-}
-
 test('the error for a folder that cannot be created names the folder', async () => {
-  const folder = temporaryFolder();
+  const folder = createTestFolder();
   writeFileSync(join(folder, 'file'), '');
   const state = join(folder, 'file', 'paws-top');
   await expect(writePrivateFile(join(state, 'faults'), '')).rejects.toMatchObject({
@@ -28,7 +22,7 @@ test('the error for a folder that cannot be created names the folder', async () 
 });
 
 test('a full disk is reported with the directory', async () => {
-  const folder = temporaryFolder();
+  const folder = createTestFolder();
   const diskFull = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
   await expect(writeInStateDir(folder, () => Promise.reject(diskFull))).rejects.toMatchObject({
     code: 'precondition.state-dir-unwritable',
@@ -38,7 +32,7 @@ test('a full disk is reported with the directory', async () => {
 });
 
 test('different engines have different keys, and equivalent addresses have the same key', () => {
-  const folder = temporaryFolder();
+  const folder = createTestFolder();
   symlinkSync(folder, join(folder, 'link'));
   expect(engineDirName(`unix://${folder}/link/docker.sock`)).toBe(engineDirName(`unix://${folder}/docker.sock`));
   expect(engineDirName('ssh://a,ssh://b')).toBe(engineDirName('ssh://b,ssh://a'));

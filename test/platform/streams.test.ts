@@ -1,10 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { ContainerEventType } from '../../source/platform/container.ts';
 import { demuxExecStream } from '../../source/platform/demux.ts';
 import { createDockerEngine } from '../../source/platform/docker/docker.ts';
@@ -14,6 +13,7 @@ import {
   readStreamLines,
 } from '../../source/platform/docker/events.ts';
 import { joinStreams } from '../helpers/duplex.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 const frame = (stream: number, payload: string) => {
   const head = Buffer.alloc(8);
@@ -116,8 +116,7 @@ test.each<[string, ContainerEventType[]]>([
 });
 
 test.each(['a b.conf', 'a#b.conf', 'ä.conf'])('a link to %s in a container is followed', async (name) => {
-  const folder = mkdtempSync(join(tmpdir(), 'tar-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   writeFileSync(join(folder, name), 'port 26379');
   symlinkSync(name, join(folder, 'link'));
 

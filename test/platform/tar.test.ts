@@ -1,12 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createTarArchive, readTarEntries } from '../../source/platform/tar.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-tar-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 
 const longName = `größe-${'n'.repeat(150)}.conf`;
 const content = 'port 26379\n'.repeat(10_000);

@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { readText } from '../../source/config/text-file.ts';
+import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 import { errorWith } from './error-with.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-text-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 const path = join(folder, 'night.yaml');
 function read(bytes: Uint8Array): Promise<string> {
   writeFileSync(path, bytes);

@@ -18,6 +18,7 @@ import {
   portForwardCommand,
 } from '../../source/platform/tunnel.ts';
 import { joinStreams } from '../helpers/duplex.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { containerWith } from './containers.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
@@ -39,10 +40,8 @@ async function serverThat(answers: (data: Buffer) => string | null): Promise<num
       if (answer === null) socket.end('bye');
       else socket.write(answer);
     });
-  }).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  return (server.address() as { port: number }).port;
+  });
+  return listenForTest(server);
 }
 
 async function through(engine: ContainerPlatform, port: number) {

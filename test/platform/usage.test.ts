@@ -1,6 +1,5 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import Docker from 'dockerode';
 import { expect, onTestFinished, test } from 'vitest';
 import {
@@ -13,6 +12,7 @@ import {
   readOomKillCount,
 } from '../../source/platform/docker/cgroup.ts';
 import { computeUsageRates, createUsageSampler, statsToUsageSample } from '../../source/platform/docker/usage.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { errorWith } from './error-with.ts';
 
 const id = 'f00d'.repeat(16);
@@ -22,17 +22,6 @@ const netDev = `Inter-|   Receive                                               
   eth0: 3723004   35084    0    0    0     0          0         0  4916181   34143    0    0    0     0       0          0
   eth1:1000 1    0    0    0     0          0         0  2000   1    0    0    0     0       0          0
 `;
-
-/** Creates a fake filesystem root with the given files. */
-function machine(files: Record<string, string>): string {
-  const root = mkdtempSync(join(tmpdir(), 'root-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  for (const [path, content] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), content);
-  }
-  return root;
-}
 
 const opened = (root: string, pid = 7): CgroupUsageReader | null => {
   const files = openCgroupUsageReader(id, pid, root);
@@ -68,15 +57,15 @@ test('OOM kills are counted in a container that keeps running', () => {
   const first = {
     [`sys/fs/cgroup/memory/docker/${id}/memory.oom_control`]: 'oom_kill_disable 0\nunder_oom 0\noom_kill 1\n',
   };
-  expect(readOomKillCount(id, 7, machine({ ...v1, ...first }))).toBe(1);
+  expect(readOomKillCount(id, 7, createTestFolder({ ...v1, ...first }))).toBe(1);
   const second = { [`sys/fs/cgroup/${scope}/memory.events`]: 'low 0\nhigh 0\nmax 9\noom 2\noom_kill 2\n' };
-  expect(readOomKillCount(id, 7, machine({ ...v2, ...second }))).toBe(2);
-  expect(readOomKillCount(id, 7, machine(v2))).toBeNull();
-  expect(readOomKillCount(id, 8, machine(v2))).toBeNull();
+  expect(readOomKillCount(id, 7, createTestFolder({ ...v2, ...second }))).toBe(2);
+  expect(readOomKillCount(id, 7, createTestFolder(v2))).toBeNull();
+  expect(readOomKillCount(id, 8, createTestFolder(v2))).toBeNull();
 });
 
 test('usage is read from cgroup v1 alongside an empty v2 hierarchy', () => {
-  expect(opened(machine(v1))?.read()).toEqual({
+  expect(opened(createTestFolder(v1))?.read()).toEqual({
     cpuNs: 123456789,
     memoryBytes: 30000,
     received: 3724004,
@@ -85,7 +74,7 @@ test('usage is read from cgroup v1 alongside an empty v2 hierarchy', () => {
 });
 
 test('usage is read from cgroup v2', () => {
-  expect(opened(machine(v2))?.read()).toEqual({
+  expect(opened(createTestFolder(v2))?.read()).toEqual({
     cpuNs: 123456000,
     memoryBytes: 45000,
     received: 3724004,
@@ -94,7 +83,7 @@ test('usage is read from cgroup v2', () => {
 });
 
 test('values are reread on every sample', () => {
-  const root = machine(v2);
+  const root = createTestFolder(v2);
   const files = opened(root);
   files?.read();
   writeFileSync(join(root, `sys/fs/cgroup/${scope}/memory.current`), '60000\n');
@@ -102,7 +91,7 @@ test('values are reread on every sample', () => {
 });
 
 test('usage is read from a partially mounted hierarchy', () => {
-  const root = machine({
+  const root = createTestFolder({
     ...v2,
     'proc/7/cgroup': `0::/outer/${id}\n`,
     'proc/self/mountinfo': '31 23 0:28 /outer /sys/fs/cgroup rw - cgroup2 cgroup2 rw\n',
@@ -114,10 +103,10 @@ test('usage is read from a partially mounted hierarchy', () => {
 });
 
 test('a process is not read if it is outside the container, not on this machine, or lacks a file', () => {
-  expect(opened(machine({ ...v2, 'proc/7/cgroup': '0::/user.slice/session-1.scope\n' }))).toBe(null);
-  expect(opened(machine(v2), 8)).toBe(null);
+  expect(opened(createTestFolder({ ...v2, 'proc/7/cgroup': '0::/user.slice/session-1.scope\n' }))).toBe(null);
+  expect(opened(createTestFolder(v2), 8)).toBe(null);
   const { [`sys/fs/cgroup/${scope}/cpu.stat`]: _, ...without } = v2;
-  expect(opened(machine(without))).toBe(null);
+  expect(opened(createTestFolder(without))).toBe(null);
 });
 
 test('mountinfo lines with optional fields and controller options are parsed', () => {

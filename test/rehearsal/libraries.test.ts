@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { identifyLibraries } from '../../source/rehearsal/libraries.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 const requirements = 'Requires-Dist: SQLAlchemy>=1.4\nRequires-Dist: django; extra == "test"\n\nUnlike Django.';
 
@@ -30,11 +30,10 @@ test.each<[string, Record<string, string>, string[]]>([
   ['./missing /dev/zero .', {}, []],
 ])('the libraries of %s (%#)', async (command, files, names) => {
   const previous = process.cwd();
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-libraries-'));
+  const folder = createTestFolder();
   process.chdir(folder);
   onTestFinished(() => {
     process.chdir(previous);
-    rmSync(folder, { recursive: true });
   });
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(path), { recursive: true });

@@ -1,7 +1,4 @@
-/** What a rehearsal sends before its trials, to small servers on loopback. */
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { sendAppRequest } from '../../source/application/app.ts';
 import type { AppRequest } from '../../source/base/app.ts';
@@ -11,6 +8,7 @@ import * as libraries from '../../source/rehearsal/libraries.ts';
 import { findOccupiedOrigin } from '../../source/rehearsal/other-instance.ts';
 import { reportRehearsal } from '../../source/rehearsal/report.ts';
 import { TestWrites } from '../../source/rehearsal/writes.ts';
+import { listenForTest } from '../helpers/listen.ts';
 import { simulateServer } from './simulated-server.ts';
 
 const { signal } = new AbortController();
@@ -29,9 +27,8 @@ async function serve(status: number) {
     requests.push(`${method} ${url}`);
     response.writeHead(status).end(`no such login: ${headers.authorization?.split(' ')[1]}`);
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return { requests, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/orders` };
+  const port = await listenForTest(server);
+  return { requests, url: `http://127.0.0.1:${port}/orders` };
 }
 
 function rehearse(write: AppRequest, changes: object) {

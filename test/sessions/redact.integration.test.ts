@@ -1,10 +1,11 @@
-import pg from 'pg';
+import type pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toProblem } from '../../source/base/errors.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Session } from '../../source/systems/contract/sessions.ts';
 import { explainSessionQuery, fetchFullQueryText } from '../../source/systems/postgres/clients/explain.ts';
 import { openSessionsProbe } from '../../source/systems/postgres/clients/sessions.ts';
+import { connectPostgres } from '../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
 
 let server: PostgresServer;
@@ -16,8 +17,13 @@ beforeAll(async () => {
   const [host, port] = ['127.0.0.1', server.port];
   await server.query(`create extension pgcrypto; create table users (id int, name text, password text);
     create table people (word text); create view logins as select word as password from people`);
-  client = new pg.Client({ host, port, user: 'postgres', password: postgresPassword, application_name: 'shop' });
-  await client.connect();
+  client = await connectPostgres({
+    host,
+    port,
+    user: 'postgres',
+    password: postgresPassword,
+    application_name: 'shop',
+  });
   const credentials = { username: 'postgres', password: postgresPassword };
   const postgres = { endpoint: { via: 'address', host, port }, credentials, database: 'postgres' };
   access = { member: { name: 'db' }, postgres } as MemberAccess;

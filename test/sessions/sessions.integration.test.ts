@@ -3,12 +3,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import pg from 'pg';
+import type pg from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findSessionBlockers } from '../../source/systems/postgres/probes/blockers.ts';
 import { joinSections } from '../../source/systems/postgres/probes/sections.ts';
 import { statusSections } from '../../source/systems/postgres/probes/status-query.ts';
 import { foreignStackForFile } from '../helpers/foreign-stack.ts';
+import { connectPostgres } from '../helpers/postgres-client.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
 import { findServers, largestKeyRows, oddText, openSessions, sessionStackFiles, writeKeys } from './stack.ts';
@@ -33,8 +34,7 @@ beforeAll(async () => {
 });
 
 async function connect(name: string): Promise<pg.Client> {
-  const client = new pg.Client({ connectionString: servers.databaseUrl, application_name: name });
-  await client.connect();
+  const client = await connectPostgres({ connectionString: servers.databaseUrl, application_name: name });
   onTestFinished(() => client.end());
   return client;
 }

@@ -1,6 +1,5 @@
 // @module-tag serial
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
@@ -10,6 +9,7 @@ import { longestGap, startIndependentClient } from '../drills/independent-client
 import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { openVerifiedRecording, readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
 import { ensureStack, eventually, okReport } from '../helpers/stack.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { expectWithinMs } from '../helpers/time-limits.ts';
 import { samplingErrorMs } from './downtime.ts';
 
@@ -20,8 +20,7 @@ const pollingErrorMs = 250;
 
 // Kills every leader while all observers are running, and checks that their accounts agree.
 test('killing all leaders at once is measured, recorded, reported as incidents, confirmed by an external client and healed', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'paws-top-cascade-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const folder = createTestFolder();
   const recorder = await startRecording();
   const outsider = await startIndependentClient();
   onTestFinished(() => outsider.remove());

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Report } from '../../source/model/report.ts';
 import { runCli } from '../helpers/cli.ts';
-import { foreignStackForFile } from '../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniServerSection } from '../helpers/foreign-stack.ts';
 import { project as workerProject } from '../helpers/stack.ts';
 import { watchStack } from './watch-stack.ts';
 
@@ -25,10 +25,7 @@ x-pg: &pg
   volumes: ["./patroni.yml:/patroni.yml:ro"]
 x-redis: &redis
   image: paws-top/redis
-services:
-  etcd:
-    image: paws-top/etcd
-    command: etcd --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd:2379
+services:${etcdService}
   ${database('shop1', 'shop')}
   ${database('shop2', 'shop')}
   ${database('users1', 'users')}
@@ -45,13 +42,7 @@ services:
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
 bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5, host replication all all md5 ] }
-postgresql:
-  listen: 0.0.0.0:5432
-  data_dir: /tmp/postgres
-  bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: [ no-sync, { checkpoint: fast } ]
-  parameters: { unix_socket_directories: /tmp, fsync: off }
-  authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
+${patroniServerSection()}
 `,
 });
 

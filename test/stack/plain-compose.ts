@@ -1,11 +1,11 @@
 /** Runs members of the included stack with `docker compose` alone, so that only their start scripts protect the data. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { type AddressBlock, stackEnvironment } from '../helpers/addresses.ts';
 import { eventually } from '../helpers/stack.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 const composeFile = join(import.meta.dirname, '../../compose/compose.yaml');
 export const passwordNames = ['POSTGRES', 'REPLICATION', 'REWIND', 'PATRONI', 'APP', 'REDIS'];
@@ -38,8 +38,7 @@ export function openPlainCompose(block: AddressBlock) {
       docker('exec', ...logins, containerOf(service), ...command),
     /** Adds a program to a container, which need not run, ahead of the image's program of that name. */
     async installProgram(service: string, name: string, script: string): Promise<void> {
-      const folder = mkdtempSync(join(tmpdir(), 'paws-program-'));
-      onTestFinished(() => rmSync(folder, { recursive: true }));
+      const folder = createTestFolder();
       writeFileSync(join(folder, name), script, { mode: 0o755 });
       await docker('cp', join(folder, name), `${containerOf(service)}:/usr/local/bin/`);
     },

@@ -1,13 +1,12 @@
 // @module-tag serial
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { beforeEach, expect, test } from 'vitest';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
 import { openRedisNodes, readReplicaPriority } from '../../source/systems/redis/actions/nodes.ts';
 import { withActionDependencies } from '../helpers/action-dependencies.ts';
 import { reserveAddresses } from '../helpers/addresses.ts';
-import { runCli } from '../helpers/cli.ts';
+import { runCli, startCli } from '../helpers/cli.ts';
 import { startOutsideWriter } from '../helpers/outside-writer.ts';
-import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { docker, ensureStack, eventually, projectArgs, stackLabels } from '../helpers/stack.ts';
 import {
   changeTo,
@@ -22,20 +21,11 @@ beforeEach(ensureStack); // a test that failed midway leaves another profile run
 
 /** Runs the `profile` command and kills it as soon as the condition is true. */
 async function killedWhen(profile: string, condition: () => Promise<boolean>): Promise<void> {
-  const child = spawn(process.execPath, [cli, 'profile', profile, '--yes', ...projectArgs], {
-    env: plainEnvironment(),
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let stderrText = '';
-  child.stderr.on('data', (chunk: Buffer) => {
-    stderrText += chunk.toString();
-  });
-  const ended = new Promise<{ code: number | null; signal: string | null }>((resolve) =>
-    child.once('exit', (code, signal) => resolve({ code, signal })),
-  );
+  const { child, output } = startCli(['profile', profile, '--yes', ...projectArgs]);
+  const exited = once(child, 'exit');
   await eventually(async () => (child.exitCode !== null || (await condition()) ? true : null), 60_000);
   child.kill('SIGKILL');
-  expect({ ...(await ended), stderrText }).toEqual({ code: null, signal: 'SIGKILL', stderrText });
+  expect(await exited, output.stderr).toEqual([null, 'SIGKILL']);
 }
 
 const exists = async (service: string): Promise<boolean> => {

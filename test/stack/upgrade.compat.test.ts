@@ -1,8 +1,7 @@
 // @module-tag serial
 /** Upgrades an included stack whose etcd has no login. Its files come from this repository's history. */
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { execa } from 'execa';
@@ -13,6 +12,7 @@ import { writePrivateFile } from '../../source/platform/state-dir.ts';
 import { reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, eventually } from '../helpers/stack.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { removeStack } from '../setup/prepare-machine.ts';
 import { membersOf, passwordNames } from './plain-compose.ts';
 
@@ -23,8 +23,7 @@ const psql = 'PGPASSWORD=$PAWS_APP_PASSWORD psql -U paws -At';
 const redisCli = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli';
 
 async function extractRelease(): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-release-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   await execa('git', ['archive', release, 'compose', 'package.json'], { cwd: root }).pipe('tar', ['-x', '-C', folder]);
   cpSync(join(root, 'compose/backend/dist'), join(folder, 'compose/backend/dist'), { recursive: true });
   // The release's `up` labels the images that it builds.

@@ -1,7 +1,8 @@
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
+import { listenOnLoopback } from '../helpers/listen.ts';
 
 export type FakeServer = {
   readonly port: number;
@@ -27,9 +28,7 @@ export async function startServer(onConnection: (socket: Socket, nth: number) =>
     // Keep reading, so that a close by the peer is noticed even if the handler does not read.
     socket.resume();
   });
-  await listen(server);
-  const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('not listening');
+  const port = await listenOnLoopback(server);
   const close = (): Promise<void> =>
     new Promise((resolve) => {
       for (const socket of sockets) socket.destroy();
@@ -37,7 +36,7 @@ export async function startServer(onConnection: (socket: Socket, nth: number) =>
     });
   onTestFinished(close);
   return {
-    port: address.port,
+    port,
     connects: () => connects,
     open: () => sockets.size,
     drop: () => {
@@ -46,9 +45,6 @@ export async function startServer(onConnection: (socket: Socket, nth: number) =>
     close,
   };
 }
-
-const listen = (server: Server): Promise<void> =>
-  new Promise((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve));
 
 /** Returns a local port on which connections are refused. */
 export async function closedPort(): Promise<number> {

@@ -1,15 +1,14 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { Platform } from '../../source/platform/platform.ts';
 import { discoverProject } from '../../source/systems/find/project/project.ts';
 import { ProjectWatch } from '../../source/systems/find/project/watch.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { containerWith } from '../platform/containers.ts';
 
 test('the up command is kept between discoveries, until another project appears', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-up-command-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const file = join(folder, 'compose.yaml');
   writeFileSync(file, 'services: { web: { image: web } }');
   const labels = { 'com.docker.compose.project.config_files': file, 'com.docker.compose.project.working_dir': folder };

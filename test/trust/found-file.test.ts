@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { applyUserSettings } from '../../source/commands/user-settings.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
@@ -18,20 +17,20 @@ import type { FileUse } from '../../source/trust/reach.ts';
 import { showControls } from '../../source/trust/terminal.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 import { defaultScreenFlags } from '../helpers/flags.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 
 let root: string;
 let env: NodeJS.ProcessEnv;
 let warnings: string[];
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'paws-trust-'));
+  root = createTestFolder();
   env = { HOME: root, TOKEN: 'marked-secret', OTHER: 'other-secret' };
   warnings = [];
   redirectWarnings((text) => warnings.push(text));
   // The redirection repeats the warnings of earlier tests.
   warnings = [];
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
 const parse = (text: string, name = '.paws-top.yaml') => parseProjectFile(text, join(root, name), env);
 const question = (text: string) => createFileQuestion(parse(text), env);

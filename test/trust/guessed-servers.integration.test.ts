@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Report } from '../../source/model/report.ts';
 import { runCli } from '../helpers/cli.ts';
+import { connectPostgres } from '../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
 
 let primary: PostgresServer;
@@ -60,8 +60,7 @@ test.each([
 test("a server that is listed by whatever answers at Patroni's default port gets no cleartext password", async () => {
   const readLog = await restartStandby('password');
   const login = { host: primaryHost, port: primary.port, user: 'postgres', password: postgresPassword };
-  const session = new pg.Client({ ...login, application_name: 'Patroni' });
-  await session.connect();
+  const session = await connectPostgres({ ...login, application_name: 'Patroni' });
   onTestFinished(() => session.end());
   const { rows } = await session.query('select system_identifier::text as id from pg_control_system()');
 

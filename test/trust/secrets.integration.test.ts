@@ -1,7 +1,5 @@
-/** A cloned repository, whose project file names a listener wherever it can. Every secret begins with the same mark. */
-import { once } from 'node:events';
 import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
@@ -10,6 +8,7 @@ import { systemNames } from '../../source/systems/by-system.ts';
 import { createProject, type OwnProject, server } from '../actions/project/own-project.ts';
 import { database } from '../actions/project/shop.ts';
 import { runCli } from '../helpers/cli.ts';
+import { listenOnLoopback } from '../helpers/listen.ts';
 import { freePort } from '../helpers/programs.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import { listen, node } from '../stack/services/project.ts';
@@ -32,8 +31,8 @@ let webPort: number;
 let home: string;
 
 beforeAll(async () => {
-  await once(listener.listen(0, '127.0.0.1'), 'listening');
-  address = `127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  const port = await listenOnLoopback(listener);
+  address = `127.0.0.1:${port}`;
   webPort = await freePort();
   const services = {
     db: { ...(await database()), environment: { POSTGRES_PASSWORD: '$DB_PASSWORD' } },

@@ -1,11 +1,11 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import type { LogPipeline } from '../../source/logs/types.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
+import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { type FakeLine, type FakeLogsOptions, failover, fakeLogs } from './screens/fake-logs.ts';
 import { openScreen, viewOf } from './screens/screen.ts';
 
@@ -134,8 +134,7 @@ test('each key in a burst acts on the result of the previous one, even while lin
 });
 
 test('^S saves the shown lines to a file and reports its path', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-log-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const { screen } = await openWithLogs(numbered(50));
   screen.type('l/line 4\rF\x13');
   const saveDialog = await screen.until(/Save all shown lines/);

@@ -1,6 +1,5 @@
 /** The order of a switch between profiles whose services share a port, against a fake engine. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { stringify } from 'yaml';
@@ -18,6 +17,7 @@ import type { ActionDependencies } from '../../../source/systems/contract/action
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { containerWith } from '../../platform/containers.ts';
 import { fakeActionDependencies } from '../fake-dependencies.ts';
 
@@ -37,8 +37,7 @@ const services: Readonly<Record<string, Service>> = {
 
 /** `events` lists what Compose has done. It cannot start `broken`, nor remove `stuck`. It fails after removing `silent`. */
 async function openProject(existing: readonly string[]) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-switch-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const composeFile = join(folder, 'compose.yaml');
   writeFileSync(composeFile, stringify({ services }));
   const env = { XDG_STATE_HOME: join(folder, 'state'), HOME: folder, PATH: '/usr/bin' };

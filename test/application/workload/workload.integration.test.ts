@@ -3,8 +3,9 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createTemporaryFolder, listFiles, startMeasure } from '../../drills/measure/harness.ts';
+import { listFiles, startMeasure } from '../../drills/measure/harness.ts';
 import { appPassword, type RedisServer, startRedis } from '../../drills/measure/servers.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const socketPath = join(tmpdir(), `paws-top-workload-${process.pid}.sock`);
 let redis: RedisServer;
@@ -82,7 +83,7 @@ test('a workload on a Unix socket is noticed, and warms up before the fault', as
 });
 
 test.each(['SIGINT', 'SIGKILL'] as const)('%s ends the workload with all its processes', async (signal) => {
-  const pids = join(createTemporaryFolder(), 'pids');
+  const pids = join(createTestFolder(), 'pids');
   const stubborn = `sh -c 'trap "" INT TERM; echo $$ >> ${pids}; exec sleep 600'`;
   const allStarted = `until [ "$(cat ${pids} | wc -l)" = 3 ]; do sleep 0.1; done`;
   const run = measure(

@@ -1,5 +1,4 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { createOutputTail } from '../../../source/application/workload/output.ts';
 import { startWorkload } from '../../../source/application/workload/workload.ts';
@@ -9,6 +8,7 @@ import type { DrillRecorder } from '../../../source/drills/observe/recorder.ts';
 import type { SafetyNetContext } from '../../../source/drills/run/safety-net.ts';
 import type { WorkloadResult } from '../../../source/model/drills/app.ts';
 import { defaultFlagsOf } from '../../helpers/flags.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 
 test.each([
   [{ workload: ' ' }, 'usage.invalid-value'],
@@ -43,9 +43,8 @@ test.each<readonly [Partial<WorkloadResult>, string | undefined]>([
 
 test('a workload that connects only to something else is given up and stopped', async () => {
   const other = createServer((socket) => socket.on('error', () => {}).resume());
-  await once(other.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void other.close());
-  const script = `require('net').connect(${(other.address() as AddressInfo).port}, '127.0.0.1')`;
+  const port = await listenForTest(other);
+  const script = `require('net').connect(${port}, '127.0.0.1')`;
   const settings = { command: `${process.execPath} -e "${script}"`, env: {}, stopAfterMs: 0, secrets: [] };
   const options = {
     context: { platform: { list: async () => [] } } as unknown as SafetyNetContext,

@@ -5,7 +5,8 @@ import { beforeAll, expect, test } from 'vitest';
 import { adviseOnLogicalSlots } from '../../../source/systems/patroni/doctor/checks.ts';
 import { startPostgres } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';
-import { folderWith, installServers, startEtcd, startRedis } from './servers.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
+import { installServers, startEtcd, startRedis } from './servers.ts';
 
 // Runs the commands suggested by the doctor and the verdict against the real programs; none may cause a usage error.
 // Whether they fix the problem is tested on a live stack, in doctor/follow-advice.e2e.test.ts.
@@ -52,7 +53,7 @@ function outputOf(command: string, env: Readonly<Record<string, string>> = {}): 
 const argument = String.raw`(?: (?:(?:--[\w-]+|[\w.$\{\}]+)=[\w$\{\}…]+|--[\w-]+|[A-Z]+\b|\$\{\w+\}))*`;
 
 test('patronictl accepts every command', async () => {
-  const folder = folderWith({
+  const folder = createTestFolder({
     'patronictl.yaml': `{ scope: shop, etcd3: { hosts: "127.0.0.1:${await startEtcd(null)}" } }`,
   });
   const known = outputOf('patronictl --help').match(/(?<=^ {2})[a-z][\w-]+/gm) ?? [];

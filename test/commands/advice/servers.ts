@@ -1,17 +1,17 @@
 /** Starts real servers on localhost for the tests of printed advice. Each is stopped when its test ends. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';
-import { type AddressInfo, connect, createServer, type Server } from 'node:net';
-import { tmpdir } from 'node:os';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import type { Credentials } from '../../../source/model/access.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 import { startPostgres } from '../../helpers/postgres-server.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { killProcess } from '../../helpers/stop-process.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { run } from './runners.ts';
 
 /** Needs escaping in URLs, shells, string literals and .properties files. */
@@ -29,13 +29,6 @@ export const installServers = (): Promise<void> =>
     'python3-etcd',
   );
 
-export function folderWith(files: Readonly<Record<string, string>>): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-advice-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  return folder;
-}
-
 async function start(port: number, cwd: string, program: string, ...args: readonly string[]): Promise<void> {
   const child = spawn(program, args, { cwd, stdio: 'ignore' });
   onTestFinished(() => killProcess(child));
@@ -48,15 +41,9 @@ async function start(port: number, cwd: string, program: string, ...args: readon
   await expect.poll(isOpen, longPollTimeout).toBe(true);
 }
 
-async function listen(server: Server): Promise<number> {
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return (server.address() as AddressInfo).port;
-}
-
 /** Accepts connections and never answers, like a paused container. */
 export const silentPort = (): Promise<number> =>
-  listen(createServer((socket) => socket.on('error', () => {}).resume()));
+  listenForTest(createServer((socket) => socket.on('error', () => {}).resume()));
 
 export const postgresUser = { username: 'shop@app', password: oddPassword };
 
@@ -73,7 +60,7 @@ export async function startPostgresPair() {
 /** Starts HAProxy with health checks against a stub of Patroni's REST API, which responds only for the primary. */
 export async function startHaproxy(standby: number, primary: number) {
   const [port, closed] = [await freePort(), await freePort()];
-  const healthy = await listen(createHttpServer((_, response) => response.end()));
+  const healthy = await listenForTest(createHttpServer((_, response) => response.end()));
   const configuration = `
 defaults
   timeout connect 5s
@@ -85,7 +72,7 @@ listen primary
   server patroni1 127.0.0.1:${standby} check port ${closed} inter 100 fall 1
   server patroni3 127.0.0.1:${primary} check port ${healthy}
 `;
-  await start(port, folderWith({ 'haproxy.cfg': configuration }), 'haproxy', '-db', '-f', 'haproxy.cfg');
+  await start(port, createTestFolder({ 'haproxy.cfg': configuration }), 'haproxy', '-db', '-f', 'haproxy.cfg');
   return { port, configuration };
 }
 
@@ -119,7 +106,7 @@ export async function startRedis({ node, sentinel, hasTls, masterHost }: RedisOp
       ...more,
       '',
     ].join('\n');
-  const folder = folderWith({
+  const folder = createTestFolder({
     ...certificatesFor(),
     'master.conf': file(ports.master, node, 'save ""'),
     'replica.conf': file(ports.replica, node, 'save ""', `replicaof 127.0.0.1 ${ports.master}`),
@@ -146,7 +133,14 @@ export async function startEtcd(password: string | null): Promise<number> {
     `--initial-advertise-peer-urls=${peer}`,
     `--initial-cluster=default=${peer}`,
   ];
-  await start(port, folderWith({}), 'etcd', `--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, ...peers);
+  await start(
+    port,
+    createTestFolder(),
+    'etcd',
+    `--listen-client-urls=${url}`,
+    `--advertise-client-urls=${url}`,
+    ...peers,
+  );
   const etcdctl = (...args: readonly string[]) =>
     run('etcdctl', [`--endpoints=${url}`, '--command-timeout=30s', ...args]);
   await etcdctl('put', 'ready', 'yes');

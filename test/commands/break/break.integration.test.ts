@@ -1,25 +1,23 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { pathToFileURL } from 'node:url';
-import pg from 'pg';
-import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openJournal } from '../../../source/journal/journal.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStack } from '../../helpers/foreign-stack.ts';
+import { queryPostgres } from '../../helpers/postgres-client.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { password, singlePostgresForFile } from '../../helpers/single-postgres.ts';
+import { createSuiteFolder } from '../../helpers/temporary-folder.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 
 const project = 'held-faults';
 const { container, readState } = singlePostgresForFile(project);
-const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-break-')) };
-afterAll(() => rmSync(env.XDG_STATE_HOME, { recursive: true, force: true }));
+const env = { XDG_STATE_HOME: createSuiteFolder() };
 
 const stackArgs = ['--project', project, '--json'];
 const paws = (...args: string[]) => runCli([...stackArgs, ...args], { env, timeoutMs: 170_000 });
@@ -42,10 +40,8 @@ async function startUntilLine(args: readonly string[], stdin: 'pipe' | 'ignore' 
 const breakArgs = (fault: string) => [cli, ...stackArgs, 'break', fault, 'postgres.primary', '--yes'];
 
 async function queryDatabase(url: string): Promise<unknown> {
-  const client = new pg.Client(url);
-  await client.connect();
-  const { rows } = await client.query('select current_user, current_database()').finally(() => client.end());
-  return rows[0];
+  const [row] = await queryPostgres(url, 'select current_user, current_database()');
+  return row;
 }
 
 afterEach(async () => {

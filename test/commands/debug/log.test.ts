@@ -1,14 +1,14 @@
-import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { ignoreError } from '../../../source/base/debug.ts';
 import { fallbackOnStackError, StackError } from '../../../source/base/errors.ts';
 import { openDebugLogFile } from '../../../source/commands/debug/log-file.ts';
 import { describeProgram } from '../../../source/commands/debug/processes.ts';
 import { describeStatement } from '../../../source/systems/postgres/login/describe.ts';
 import { captureDebugLog } from '../../helpers/debug-log.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const withCode = (message: string, code: string): Error => Object.assign(new Error(message), { code });
 
@@ -114,8 +114,7 @@ test.each([
 describe('the file', () => {
   const options = { onError: (message: string) => expect.fail(message) };
   function newPath(): string {
-    const folder = mkdtempSync(join(tmpdir(), 'paws-debug-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = createTestFolder();
     return join(folder, 'debug.log');
   }
 

@@ -1,9 +1,9 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { openRedisClient } from '../../../source/systems/redis/probes/client.ts';
 import { captureDebugLog } from '../../helpers/debug-log.ts';
+import { listenOnLoopback } from '../../helpers/listen.ts';
 
 /** Opens a client to a server that gives these replies to AUTH and CLIENT SETNAME, and OK to a SET. */
 async function connectTo(handshakeReplies: string) {
@@ -14,8 +14,8 @@ async function connectTo(handshakeReplies: string) {
       if (request.includes('private-value\r\n')) socket.write('+OK\r\n');
     });
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const endpoint = { via: 'address', host: '127.0.0.1', port: (server.address() as AddressInfo).port } as const;
+  const port = await listenOnLoopback(server);
+  const endpoint = { via: 'address', host: '127.0.0.1', port } as const;
   const access: MemberAccess = {
     member: { name: 'cache', system: 'redis', container: '', aliases: [] },
     endpoint,

@@ -1,8 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runDrills } from '../../../source/commands/drill/drill.ts';
 import { printDrillResults } from '../../../source/commands/drill/drill-results.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
@@ -17,6 +15,7 @@ import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
 import { rejudge } from '../../helpers/judge.ts';
 import { proxySnapshot } from '../../helpers/proxies.ts';
 import { healthySnapshot, stopped, withChanges, withMemberStatus } from '../../helpers/snapshots.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { primary, snapshotOf, standby } from '../../systems/postgres/servers.ts';
 
 type Outcome = {
@@ -79,9 +78,7 @@ async function runSuite(
 }
 
 function fileWith(content: string | Buffer): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-baseline-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, 'baseline.json'), content);
+  const folder = createTestFolder({ 'baseline.json': content });
   return join(folder, 'baseline.json');
 }
 

@@ -1,12 +1,12 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import * as fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { formatAsDotenv, formatForShell } from '../../../source/commands/env/env-formats.ts';
 import { readEnvFile } from '../../../source/platform/compose/env-file.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const values = await fc.sample(fc.string({ unit: fc.constantFrom(...'an \'"\\$`#&=;~*{}!\né'), maxLength: 8 }), {
   numRuns: 300,
@@ -20,8 +20,7 @@ test('a shell reads back every value', () => {
 });
 
 test("Compose's rules read back every value of a .env file", async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-env-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   writeFileSync(join(folder, '.env'), formatAsDotenv({ variables, notes: [] }).text);
   expect(await readEnvFile(join(folder, '.env'), {})).toEqual(variables);
 });

@@ -1,5 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { gunzipSync, gzipSync } from 'node:zlib';
@@ -11,6 +10,7 @@ import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { createFakeLogStore } from '../../logs/fake-log-store.ts';
 
 const at = Date.UTC(2026, 10, 23, 21);
@@ -54,12 +54,6 @@ async function runToEnd(...args: Parameters<typeof run>) {
   const { result, code } = run(...args);
   expect(await code).toBe(0);
   return result;
-}
-
-function createFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
 }
 
 /** Writes a file as version 1.5 did. */
@@ -113,7 +107,7 @@ test('the passwords of a new container and of a replacement are masked from thei
 });
 
 test('an archive is masked on disk, and is read without an engine', async () => {
-  const archive = createFolder();
+  const archive = createTestFolder();
   await runToEnd(createStack().connect, { archive });
   const files = readdirSync(archive).filter((name) => name.endsWith('.gz'));
   const stored = files.map((name) => gunzipSync(readFileSync(join(archive, name)))).join('');
@@ -126,7 +120,7 @@ test('an archive is masked on disk, and is read without an engine', async () => 
 });
 
 test('an archive written with --raw gives the original only with --raw', async () => {
-  const archive = createFolder();
+  const archive = createTestFolder();
   const { notices } = await runToEnd(createStack().connect, { archive, raw: true });
   expect(notices).toEqual([expect.stringContaining('not masked')]);
   expect(await runToEnd(createStack().connect, { from: archive })).toEqual({ out: printed(masked), notices: [] });
@@ -134,7 +128,7 @@ test('an archive written with --raw gives the original only with --raw', async (
 });
 
 test('an old archive is masked when it is read, also after masked files were added to it', async () => {
-  const archive = createFolder();
+  const archive = createTestFolder();
   writeOldArchive(archive);
   expect((await runToEnd(expect.fail, { from: archive, raw: true })).out).toBe(printed(original));
   await runToEnd(createStack().connect, { archive });
@@ -142,7 +136,7 @@ test('an old archive is masked when it is read, also after masked files were add
 });
 
 test('without its containers, an old archive is read whole, with a notice about what cannot be masked', async () => {
-  const from = createFolder();
+  const from = createTestFolder();
   writeOldArchive(from);
   expect(await runToEnd(noEngine, { from })).toEqual({
     out: printed([...original.slice(0, 1), ...masked.slice(1)]),
@@ -161,7 +155,7 @@ test("the escape sequences in a service's name are not printed", async () => {
   expect(JSON.parse(json.split('\n')[0] ?? '').service).toBe(service);
   await expect(run(connect, {}, ['other']).code).rejects.toThrow(/^[ -~]+web$/);
 
-  const from = createFolder();
+  const from = createTestFolder();
   writeOldArchive(from, service);
   expect((await runToEnd(connect, { from }, [])).out).toBe(printed(masked));
 });

@@ -1,14 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { listLogArchive, readArchivedLines } from '../../../source/logs/archive/archive-read.ts';
 import type { JsonLogLine } from '../../../source/logs/json-line.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { checkSpeedGoal, expectWithinMs } from '../../helpers/time-limits.ts';
 import { project, removeScriptContainers, startScriptContainer } from '../../logs/follow-containers.ts';
 
@@ -122,8 +120,7 @@ async function countArchivedLines(dir: string): Promise<number> {
 }
 
 test('a killed archiver loses no lines once it is restarted', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTestFolder();
   const container = await startScriptContainer('archived', counting(1_000));
   const args = [cli, 'logs', '--project', project, '--archive', dir, 'archived'];
   const archived = async () => {

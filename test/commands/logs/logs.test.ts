@@ -1,6 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { PassThrough, Readable, Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError, toProblem } from '../../../source/base/errors.ts';
@@ -9,6 +7,7 @@ import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
 import type { LogRange, Platform } from '../../../source/platform/platform.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { defaultFlagsOf, type Flags } from '../../helpers/flags.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { buildLogFrame } from '../../logs/frame.ts';
 
@@ -313,8 +312,7 @@ test('a regular expression with catastrophic backtracking ends the command with 
 });
 
 test('an archive resumes where it ended and reads back the same as the engine’s logs', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTestFolder();
   const services = { redis1: [...two.redis1] as FakeLogLine[], web: [...two.web] as FakeLogLine[] };
   const notices: string[] = [];
   const archive = async () =>
@@ -342,8 +340,7 @@ test('an archive resumes where it ended and reads back the same as the engine’
 });
 
 test('a resumed archive requests each service’s logs only from that service’s last archived line', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTestFolder();
   const engine = engineWith({
     quiet: [[0, 'once']],
     busy: [
@@ -369,8 +366,7 @@ test('a resumed archive requests each service’s logs only from that service’
 });
 
 test('a directory without an archive is reported as an error', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTestFolder();
   await expect(run(expect.fail, { from: dir }, ['web']).code).rejects.toMatchObject({
     code: 'precondition.empty-archive',
     message: expect.stringContaining(dir),
@@ -397,8 +393,7 @@ test.each(['/dev/null/archive', import.meta.filename])(
 );
 
 test('a multi-file archive resumes without duplicates, even if all lines fall within one second', async () => {
-  const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
-  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const dir = createTestFolder();
   const lines = Array.from(
     { length: 6_000 },
     (_, index): FakeLogLine => [Math.floor(index / 10), `${index} ${'x'.repeat(500)}`],

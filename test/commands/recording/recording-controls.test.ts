@@ -1,25 +1,14 @@
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  statSync,
-  unlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { createRecordingControls, stopRecordingOnExit } from '../../../source/commands/recording/recording-controls.ts';
 import { createStore } from '../../../source/monitor/store.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { viewOf } from '../../ui/screens/screen.ts';
 
 function recordingOf(project = 'paws') {
-  const home = mkdtempSync(join(tmpdir(), 'paws-recording-'));
-  onTestFinished(() => rmSync(home, { recursive: true, force: true }));
+  const home = createTestFolder();
   const store = createStore();
   store.publish(viewOf());
   const env = { XDG_STATE_HOME: home };

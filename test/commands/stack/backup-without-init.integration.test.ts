@@ -3,8 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import pg from 'pg';
+import type pg from 'pg';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { cli } from '../../helpers/pty.ts';
 import { password, singlePostgresForFile } from '../../helpers/single-postgres.ts';
 
@@ -17,8 +18,7 @@ const startBackup = (name: string) =>
   execa(process.execPath, [cli, 'backup', join(folder, name), '--project', project], { reject: false });
 
 async function connectBystander(): Promise<pg.Client> {
-  const client = new pg.Client({ host: '127.0.0.1', port: port(), user: 'clerk', password, database: 'books' });
-  await client.on('error', () => {}).connect();
+  const client = await connectPostgres({ port: port(), user: 'clerk', password, database: 'books' });
   onTestFinished(() => client.end());
   return client;
 }

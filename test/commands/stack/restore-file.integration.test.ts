@@ -1,18 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { sampleDump } from '../../actions/sample-dump.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
+import { createSuiteFolder } from '../../helpers/temporary-folder.ts';
 import { checkSpeedGoal, expectWithinMs } from '../../helpers/time-limits.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-file-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 /** No engine is needed, because the file is validated before any connection is made. */
 const env = { DOCKER_HOST: `unix://${folder}/none.sock`, XDG_STATE_HOME: folder };
 

@@ -10,6 +10,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { project as stackProject } from '../../helpers/stack.ts';
 
@@ -37,11 +38,8 @@ const rowCount = 20_000;
 const paws = (...args: readonly string[]) => runCli([...args, '--project', project], { env });
 let port = 0;
 
-async function connect(database: string, user = 'postgres'): Promise<pg.Client> {
-  const client = new pg.Client({ host: '127.0.0.1', port, user, password: 'hidden1', database });
-  client.on('error', () => {}); // swapping the databases terminates sessions
-  await client.connect();
-  return client;
+function connect(database: string, user = 'postgres'): Promise<pg.Client> {
+  return connectPostgres({ port, user, password: 'hidden1', database });
 }
 
 /** Runs the statements on a new connection and returns the first value of the last one. */
@@ -314,8 +312,7 @@ test('database properties, unusual names and function bodies survive a restore w
     stderr: expect.stringContaining('pending in shop'),
   });
   await sql('shop', "rollback prepared 'pending'", "select pg_create_logical_replication_slot('cdc', 'pgoutput')");
-  const consumer = new pg.Client(`postgres://postgres:hidden1@127.0.0.1:${port}/shop?replication=database`);
-  await consumer.on('error', () => {}).connect();
+  const consumer = await connectPostgres(`postgres://postgres:hidden1@127.0.0.1:${port}/shop?replication=database`);
   const streaming = consumer.query("START_REPLICATION SLOT cdc LOGICAL 0/0 (proto_version '1', publication_names 'p')");
   const ended = streaming.catch((error: pg.DatabaseError) => error.code);
   let isRestoring = true;

@@ -1,13 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import type { UpContext } from '../../../source/actions/project/up/context.ts';
 import { createExtraServiceFinder } from '../../../source/actions/project/up/extra-services.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const service = (role: string, at: string, profiles: string) =>
   `{ image: redis, profiles: [${profiles}], labels: { paws-top.system: ${role} }, volumes: ['${at}:/data'], hostname: ${at} }`;
@@ -20,10 +20,9 @@ services:
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'paws-top-core-'));
+  folder = createTestFolder();
   writeFileSync(join(folder, 'compose.yaml'), yaml);
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Computes the extra services for the small profile, given Sentinel's saved master, the volumes and running services. */
 async function neededBeforeStart(master: string, volumes: readonly string[], running: readonly string[] = []) {

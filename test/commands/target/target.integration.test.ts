@@ -1,6 +1,3 @@
-/** Commands in the folder of a small project, beside a larger one with the same services, and beside plain containers. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
@@ -9,6 +6,7 @@ import type * as Api from '../../../source/testing/api.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { cli, openTerminal } from '../../helpers/pty.ts';
+import { createSuiteFolder } from '../../helpers/temporary-folder.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 
 const image = await resolveImage('postgres:17');
@@ -27,8 +25,7 @@ const small = foreignStackForFile('target-small', {
   'pause.yaml': 'steps: [{ break: pause, target: db, hold: 1s, beyond-tolerance: true }]',
 });
 
-const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-target-')), PAWS_PROJECT: undefined };
-afterAll(() => rmSync(env.XDG_STATE_HOME, { recursive: true, force: true }));
+const env = { XDG_STATE_HOME: createSuiteFolder(), PAWS_PROJECT: undefined };
 
 const docker = async (...args: string[]): Promise<string> => (await execa('docker', args)).stdout;
 const inspect = (name: string, field: string) => docker('inspect', '--format', `{{.${field}}}`, name);

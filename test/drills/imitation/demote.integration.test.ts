@@ -1,10 +1,10 @@
 import { appendFile, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
-import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { demoteOpenSessions, planDemotion, undoDemotion } from '../../../source/systems/postgres/drills/demote.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 
 const setting = 'default_transaction_read_only';
@@ -34,8 +34,7 @@ test('open sessions stay read-only until the undo, which can be repeated and lea
   const readSettings = () =>
     server.query(`select pg_read_file('postgresql.auto.conf'), (select json_agg(s) from pg_db_role_setting s)`);
   const before = await readSettings();
-  const open = new pg.Client({ host: '127.0.0.1', port: server.port, user: 'postgres', password: postgresPassword });
-  await open.connect();
+  const open = await connectPostgres({ port: server.port, user: 'postgres', password: postgresPassword });
   onTestFinished(() => open.end());
   const write = 'insert into orders values (1)';
   const context = { platform: {} as Platform, access: accessAs() };

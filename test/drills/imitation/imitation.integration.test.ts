@@ -1,18 +1,15 @@
-// @module-tag serial
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
-import { runCli } from '../../helpers/cli.ts';
+import { runCli, startCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
+import { listenForTest } from '../../helpers/listen.ts';
+import { queryPostgres } from '../../helpers/postgres-client.ts';
 import { freePort } from '../../helpers/programs.ts';
-import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { databaseLogin, singleServerFiles } from './single-servers.ts';
@@ -30,12 +27,8 @@ beforeAll(async () => {
 
 const connectionOptions = () => ({ ...databaseLogin, host: '127.0.0.1', port: ports.db });
 
-async function query(sql: string, application = 'paws-top'): Promise<unknown[]> {
-  const client = new pg.Client({ ...connectionOptions(), application_name: application });
-  client.on('error', () => {}); // the undo of a black hole resets the connection, and the query rejects
-  await client.connect();
-  return (await client.query(sql).finally(() => client.end())).rows;
-}
+const query = (sql: string, application = 'paws-top'): Promise<unknown[]> =>
+  queryPostgres({ ...connectionOptions(), application_name: application }, sql);
 
 /** Serves an application that does `work` for each request, and returns its URL. */
 async function serve(work: (request: IncomingMessage) => Promise<unknown>): Promise<string> {
@@ -45,9 +38,8 @@ async function serve(work: (request: IncomingMessage) => Promise<unknown>): Prom
       () => response.writeHead(500).end(),
     ),
   );
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  const port = await listenForTest(server);
+  return `http://127.0.0.1:${port}/`;
 }
 
 /** Returns a function that runs one statement on a client of a node-postgres pool. */
@@ -211,14 +203,10 @@ test('after SIGKILL, the watchdog undoes both faults, and the settings are as th
     { fault: 'blackhole', target: 'cache' },
   ];
   const args = ['drill', '--file', await writeDrillFile([{ break: faults, hold: '5m' }]), '--app', url, '--yes'];
-  const child = spawn(process.execPath, [cli, ...args, '--project', project], { env: plainEnvironment() });
+  const { child, output } = startCli([...args, '--project', project]);
   onTestFinished(() => void child.kill('SIGKILL'));
-  let progress = '';
-  child.stderr.on('data', (chunk) => {
-    progress += chunk;
-  });
   const patience = { timeout: 100_000, interval: 200 };
-  await expect.poll(() => progress, patience).toContain('recovering:');
+  await expect.poll(() => output.stderr, patience).toContain('recovering:');
   await expect(write()).rejects.toMatchObject({ code: '25006' });
   await query('insert into orders default values');
   const pong = redis.ping();

@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { CheckApp } from '../../../source/application/app.ts';
 import { parseDrillFile } from '../../../source/drills/file/drill-file.ts';
@@ -18,6 +16,7 @@ import { isImitation } from '../../../source/systems/contract/drills/fault-kinds
 import type { Drill } from '../../../source/systems/contract/drills/types.ts';
 import { listPostgresConnections } from '../../../source/systems/postgres/drills/open-connections.ts';
 import { injectedEvidence } from '../../helpers/judge.ts';
+import { listenOnLoopback } from '../../helpers/listen.ts';
 import { primary, snapshotOf, standby } from '../../systems/postgres/servers.ts';
 import { stackStateOf, stackStateWith } from '../stack-state.ts';
 
@@ -137,8 +136,8 @@ describe('holding the fault', () => {
 
 test("an application's own write that is never answered is noticed too", async () => {
   const server = createServer(() => {});
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const write = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/{id}` };
+  const port = await listenOnLoopback(server);
+  const write = { url: `http://127.0.0.1:${port}/{id}` };
   const probe = startProbeFor(planDrill(findDrill('postgres-blackhole', single), single, emptyDrillFacts), { write });
   onTestFinished(() => {
     probe.stop();

@@ -1,16 +1,15 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { clearNetworkRulesScript } from '../../../source/platform/faults/network-rules.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const unsupported = 'echo "Failed to initialize nft: Protocol not supported" >&2; exit 1';
 
 /** Runs the script as on a kernel without nf_tables, in a namespace with no legacy table and no interface. */
 function clearWith(legacy: string): number | null {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-rules-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   for (const family of ['ip', 'ip6']) {
     writeFileSync(join(folder, `${family}tables-nft`), `#!/bin/sh\n${unsupported}\n`, { mode: 0o755 });
     writeFileSync(join(folder, `${family}tables-legacy`), `#!/bin/sh\n${legacy}\n`, { mode: 0o755 });

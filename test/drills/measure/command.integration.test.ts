@@ -5,9 +5,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { cli, openTerminal } from '../../helpers/pty.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { runsLongScenarios } from '../../setup/long-scenarios.ts';
 import { startEndpoint } from './endpoint.ts';
-import { createTemporaryFolder, listFiles, startMeasure } from './harness.ts';
+import { listFiles, startMeasure } from './harness.ts';
 import { appPassword, type RedisServer, startRedis } from './servers.ts';
 
 let redis: RedisServer;
@@ -23,7 +24,7 @@ beforeAll(async () => {
 afterAll(() => redis.kill());
 
 test('the command gets its arguments untouched, and no password reaches a report or the history', async () => {
-  const folder = createTemporaryFolder();
+  const folder = createTestFolder();
   const words = ['--json', '--help', '-n', '--', '', '$HOME; *', '007', 'postgres://u:hunter2@db/x', '-p', 'hunter2'];
   const script =
     'console.log(JSON.stringify(process.argv.slice(1)), Object.values(process.env).join().includes("hunter2"))';
@@ -69,7 +70,7 @@ test('two unrelated servers are not measured as one', async () => {
   onTestFinished(() => other.kill());
   const another = await startRedis([]);
   onTestFinished(() => another.kill());
-  const config = join(createTemporaryFolder(), 'stack.yaml');
+  const config = join(createTestFolder(), 'stack.yaml');
   writeFileSync(config, `redis: { members: ["127.0.0.1:${other.port}", "127.0.0.1:${another.port}"] }`);
   const { code, report } = await startMeasure(['--config', config, '--json', '--', 'true']).report();
   expect({ code, codes: report.codes }).toEqual({ code: 2, codes: ['precondition.ambiguous-cluster'] });
@@ -77,7 +78,7 @@ test('two unrelated servers are not measured as one', async () => {
 
 if (runsLongScenarios()) {
   test("--max-downtime applies to an application's check, which gets no password", async () => {
-    const lock = join(createTemporaryFolder(), 'lock');
+    const lock = join(createTestFolder(), 'lock');
     const check = `test ! -e ${lock} && ! env | grep -q ${appPassword}`;
     const migration = ['sh', '-c', `touch ${lock}; sleep 3; rm ${lock}`];
     const run = startMeasure(measureArgs('--json', '--app-command', check, '--max-downtime', '2s', '--', ...migration));
@@ -87,7 +88,7 @@ if (runsLongScenarios()) {
 }
 
 test('the command does not run if the database cannot be written to', async () => {
-  const folder = createTemporaryFolder();
+  const folder = createTestFolder();
   for (const [address, expected] of [
     [addressAt(redis.port, 'wrong'), 'unauthorized'],
     [`postgres://app@127.0.0.1:${await freePort()}/shop`, 'refused'],
@@ -177,7 +178,7 @@ if (runsLongScenarios()) {
 }
 
 test('without an address, the members of the stack are measured, with their topology', async () => {
-  const config = join(createTemporaryFolder(), 'members.yaml');
+  const config = join(createTestFolder(), 'members.yaml');
   writeFileSync(config, `redis:\n  members: { cache: "127.0.0.1:${redis.port}" }\n`);
   const { code, report, result } = await startMeasure([
     '--config',
@@ -201,7 +202,7 @@ test('on a terminal, the command can prompt, and the lanes are drawn after it', 
     command: process.execPath,
     args,
     rows: 60,
-    env: { XDG_STATE_HOME: createTemporaryFolder() },
+    env: { XDG_STATE_HOME: createTestFolder() },
   });
   onTestFinished(terminal.close);
   await terminal.waitFor(/sure\?/, 30_000);

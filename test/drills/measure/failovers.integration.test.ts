@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type PostgresServer, postgresBin, startPostgres } from '../../helpers/postgres-server.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 import { startEndpoint } from './endpoint.ts';
-import { createTemporaryFolder, startIndependentWriter, startMeasure } from './harness.ts';
+import { startIndependentWriter, startMeasure } from './harness.ts';
 import {
   connectToRedis,
   connectToShop,
@@ -152,7 +153,7 @@ describe('PostgreSQL', () => {
   test('the old primary stays up read-only while the name moves', async () => {
     const { old, standby, endpoint } = await addStandby();
     await openEndpoint(standby.port, { host: '127.0.0.2', port: endpoint.port });
-    const file = join(createTemporaryFolder(), 'address');
+    const file = join(createTestFolder(), 'address');
     let address = '';
     function moveName(next: string): void {
       address = next;

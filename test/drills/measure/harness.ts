@@ -1,19 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readdirSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
-import { cli, plainEnvironment } from '../../helpers/pty.ts';
-
-export function createTemporaryFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-measure-'));
-  // A watchdog may still be writing its log here.
-  onTestFinished(() => rm(folder, { recursive: true, force: true, maxRetries: 5 }));
-  return folder;
-}
+import { startCli } from '../../helpers/cli.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 export const listFiles = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -22,19 +12,13 @@ export const listFiles = (folder: string): string[] =>
 
 /** Starts `paws-top measure`, with a state directory of its own unless `env` names one. */
 export function startMeasure(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
-  const state = env.XDG_STATE_HOME ?? createTemporaryFolder();
-  const child = spawn(process.execPath, [cli, 'measure', ...args], {
+  const state = env.XDG_STATE_HOME ?? createTestFolder();
+  const { child, output, closed } = startCli(['measure', ...args], {
     cwd: state,
-    env: plainEnvironment({ ...env, XDG_STATE_HOME: state }),
+    env: { ...env, XDG_STATE_HOME: state },
   });
   onTestFinished(() => void child.kill('SIGKILL'));
-  const output = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr'] as const) {
-    child[name].setEncoding('utf8').on('data', (text: string) => {
-      output[name] += text;
-    });
-  }
-  const finished = once(child, 'close').then(([code]) => ({ code: code as number | null, ...output }));
+  const finished = closed.then(([code]) => ({ code, ...output }));
 
   return {
     child,

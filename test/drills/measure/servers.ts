@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import pg from 'pg';
 import { waitUntil } from '../../../source/base/wait.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { startPgbouncer } from '../../helpers/proxy-servers.ts';
@@ -34,9 +34,7 @@ export function startShopPooler(serverPort: number, settings: readonly string[] 
 }
 
 export async function connectToShop(port: number, host = '127.0.0.1'): Promise<IndependentConnection> {
-  const client = new pg.Client({ host, port, user: 'app', password: appPassword, database: 'shop' });
-  client.on('error', () => {}); // the query rejects too
-  await client.connect();
+  const client = await connectPostgres({ host, port, user: 'app', password: appPassword, database: 'shop' });
   return { write: (id) => client.query(`insert into orders values (${id})`), close: () => client.end() };
 }
 

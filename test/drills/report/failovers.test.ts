@@ -1,6 +1,3 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EventInput } from '../../../source/base/events.ts';
 import {
@@ -16,6 +13,7 @@ import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import * as h from '../../helpers/snapshots.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { startRedis } from '../../systems/fake-redis.ts';
 import { accessTo } from '../../systems/fake-server.ts';
 
@@ -31,8 +29,7 @@ const digest = (await readConfiguration('etcd', state.report.etcd?.leader ?? nul
 
 /** Saves a drill for each entry, oldest first, and returns the row of etcd. */
 async function rowAfter(drills: readonly { result?: object; [field: string]: unknown }[], now = state) {
-  const env = { XDG_STATE_HOME: await mkdtemp(join(tmpdir(), 'paws-top-failovers-')) };
-  onTestFinished(() => rm(env.XDG_STATE_HOME, { recursive: true }));
+  const env = { XDG_STATE_HOME: createTestFolder() };
   for (const [index, { result, ...report }] of drills.entries()) {
     const measured = { ...patroniLeaderKill.systems[0], system: 'etcd', leaderBefore: 'etcd1', leaderAfter: 'etcd2' };
     await saveDrillReport(env, snapshot.stack, {

@@ -1,7 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type DrillRunResults, printDrillResults } from '../../../source/commands/drill/drill-results.ts';
 import { createDrillReportWatcher } from '../../../source/commands/recording/recording-drills.ts';
 import { type LoadSample, startHostLoadSampling, summarizeHostLoad } from '../../../source/drills/observe/host-load.ts';
@@ -12,6 +11,7 @@ import { inconclusiveReport, patroniLeaderKill } from '../../helpers/drill-repor
 import { defaultFlagsOf } from '../../helpers/flags.ts';
 import { rejudge } from '../../helpers/judge.ts';
 import { printRuns } from '../../helpers/print-reports.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const options = { color: false, ascii: false, width: 200 };
 
@@ -28,8 +28,7 @@ describe('a drill file’s limit', () => {
   });
 
   test('is counted as failed in the metrics', async () => {
-    const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-verdict-')) };
-    onTestFinished(() => rmSync(env.XDG_STATE_HOME, { recursive: true }));
+    const env = { XDG_STATE_HOME: createTestFolder() };
     const counters = createMetricCounters();
     const watch = createDrillReportWatcher(env, () => 'shop')(counters.recordDrill);
     const now = new Date().toISOString();
@@ -48,8 +47,7 @@ describe('a drill file’s limit', () => {
 
 describe('a drill file', () => {
   async function outputsOf(more: Partial<DrillRunResults>) {
-    const folder = mkdtempSync(join(tmpdir(), 'paws-top-verdict-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const folder = createTestFolder();
     const files = { junit: join(folder, 'junit.xml'), html: join(folder, 'page.html') };
     const outcome = {
       name: 'night',

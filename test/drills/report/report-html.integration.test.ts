@@ -1,8 +1,7 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { type Browser, startChromium } from '../../helpers/chromium.ts';
 import {
@@ -15,6 +14,7 @@ import {
   repeatedRunReports,
 } from '../../helpers/drill-reports.ts';
 import { printRuns } from '../../helpers/print-reports.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 let browser: Browser;
 beforeAll(async () => {
@@ -23,8 +23,7 @@ beforeAll(async () => {
 });
 
 async function open(reports: readonly DrillReport[]) {
-  const folder = await mkdtemp(join(tmpdir(), 'paws-top-page-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const folder = createTestFolder();
   const url = pathToFileURL(join(folder, 'report.html')).href;
   await writeFile(join(folder, 'report.html'), printRuns('html', reports));
   return { url, page: await browser.openPage(url) };

@@ -1,7 +1,6 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { isProcessRunning } from '../../../source/base/process/is-running.ts';
 import { formatCommand } from '../../../source/base/redact/arguments.ts';
 import { parseJournalEntry } from '../../../source/journal/journal-entry.ts';
@@ -12,12 +11,12 @@ import {
 } from '../../../source/platform/commands/command-fault.ts';
 import { runCommand } from '../../../source/platform/commands/run-command.ts';
 import { errorWithCode } from '../../helpers/code-matchers.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { entryWith } from '../../journal/journal-entries.ts';
 
 /** The fault is a file. */
 function setUp(changes: Partial<FaultCommands> = {}) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-commands-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const commands: FaultCommands = {
     name: 'cache1',
     run: ['touch', 'broken'],

@@ -1,7 +1,6 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import {
   baseImageCacheKey,
@@ -10,6 +9,7 @@ import {
   startRootfsBuild,
 } from '../../../source/platform/docker/deploy/base-image.ts';
 import type { MachineInfo } from '../../../source/platform/docker/setup/setup-machine.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { errorWith } from '../error-with.ts';
 
 const machine: MachineInfo = {
@@ -25,9 +25,8 @@ const machine: MachineInfo = {
 
 let workFolder: string;
 beforeEach(() => {
-  workFolder = mkdtempSync(join(tmpdir(), 'paws-top-base-'));
+  workFolder = createTestFolder();
 });
-afterEach(() => rmSync(workFolder, { recursive: true }));
 
 type Scenario = { images?: string[]; pull?: number; failing?: string };
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { networkInterfaces, tmpdir } from 'node:os';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { applyAddressChoices, choosePorts, chooseSubnet } from '../../../source/platform/compose/choose-addresses.ts';
@@ -15,12 +15,12 @@ import {
 } from '../../../source/platform/compose/saved-addresses.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { stackStateDir } from '../../../source/platform/state-dir.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';
 
 function createOwner(variables: NodeJS.ProcessEnv = {}): AddressOwner {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-addresses-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   return { env: { XDG_STATE_HOME: folder, ...variables }, stack: 'paws' };
 }
 

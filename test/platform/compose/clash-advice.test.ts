@@ -1,22 +1,20 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are Compose's variables
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { findTakenNames } from '../../../source/actions/project/taken-names.ts';
 import { adviseOtherPort, adviseSecondCopy } from '../../../source/platform/compose/clash-advice.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
 import type { ResolvedLaunchService } from '../../../source/platform/compose/project/compare.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { containerWith } from '../containers.ts';
 
 type Files = Readonly<Record<string, string>>;
 
 async function load(files: Files, env: NodeJS.ProcessEnv = {}) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-clash-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const folder = createTestFolder(files);
   return loadComposeProject({ project: null, composeFile: await findComposeFiles(folder, env), env });
 }
 

@@ -1,7 +1,6 @@
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import {
   createBuildProgressParser,
   parseBuildStep,
@@ -13,10 +12,11 @@ import {
   stagesRequiredByTarget,
   stripUnusedStages,
 } from '../../../source/platform/docker/deploy/images-context.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'paws-top-context-'));
+  folder = createTestFolder();
   const dockerfile = `ARG BASE=debian
 FROM \${BASE} AS debian
 # a remark
@@ -34,7 +34,6 @@ COPY --chown=1:1 two /etc/two
   for (const name of ['common', 'two']) writeFileSync(join(folder, name), name);
   cpSync(join(folder, 'two'), join(folder, 'one', 'start'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 const both = async () => ({
   one: await hashBuildContext(folder, 'one', ''),

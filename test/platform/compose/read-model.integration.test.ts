@@ -1,17 +1,16 @@
 /** A project's model comes from the installed Compose. No container is started. */
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createSubprocessRunner, type RunSubprocess } from '../../../source/base/process/run.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
 import { variable } from '../../actions/project/own-project.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { errorWith } from '../error-with.ts';
 
 function createShop(files: Readonly<Record<string, string | object>>) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-model-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const write = (name: string, content: string | object): void =>
     writeFileSync(join(folder, name), typeof content === 'string' ? content : JSON.stringify(content));
   for (const [name, content] of Object.entries(files)) write(name, content);

@@ -7,7 +7,7 @@ import { listNotices, listOfferedFiles } from '../../../source/platform/compose/
 import { saveLastStart } from '../../../source/platform/compose/project/last-start.ts';
 import { selectProject } from '../../../source/platform/compose/project/select.ts';
 import { selectStack } from '../../../source/systems/find/select-stack.ts';
-import { createTemporaryFolder } from '../../drills/measure/harness.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { containerWith } from '../containers.ts';
 
 /** A start is written as its name, its Compose files and its env files. Paths are relative to the folder `shop`. */
@@ -35,7 +35,7 @@ const devStart = 'devcontainer .devcontainer/compose.yaml';
 const otherStart = 'other ../other/compose.yaml';
 
 async function arrange({ files = main, running = [], stopped = [], remembered, envFile, ...given }: Situation) {
-  const cwd = join(createTemporaryFolder(), 'shop');
+  const cwd = join(createTestFolder(), 'shop');
   for (const [name, text] of Object.entries({ '.git': '', ...files })) {
     mkdirSync(dirname(join(cwd, name)), { recursive: true });
     writeFileSync(join(cwd, name), text);

@@ -1,8 +1,7 @@
 /** Which value does a new job get, if the running `web` has `DB=staging` and the files say something else? */
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { resolveServices } from '../../../source/platform/compose/project/compare.ts';
 import { openProjectEngine } from '../../../source/platform/compose/project/config.ts';
@@ -10,11 +9,11 @@ import { type LastStart, readLastStart, saveLastStart } from '../../../source/pl
 import { readLaunch } from '../../../source/platform/compose/project/launch.ts';
 import { rememberLaunch } from '../../../source/platform/compose/project/remember.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { containerWith } from '../containers.ts';
 
 async function createShop(files: Readonly<Record<string, string>>, links: Readonly<Record<string, string>> = {}) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-values-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const path = join(folder, 'compose.yaml');
   const state = { XDG_STATE_HOME: join(folder, 'state') };
 

@@ -1,11 +1,10 @@
-import { execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
-import { runCli } from '../../helpers/cli.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { runCli, startCli } from '../../helpers/cli.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
-import { cli, openTerminal, plainEnvironment } from '../../helpers/pty.ts';
+import { openTerminal } from '../../helpers/pty.ts';
+import { createSuiteFolder } from '../../helpers/temporary-folder.ts';
 
 const project = 'scaled-replicas';
 const stack = foreignStackForFile(project, {
@@ -25,8 +24,7 @@ services:
 `,
 });
 
-const state = mkdtempSync(join(tmpdir(), 'paws-top-replicas-'));
-afterAll(() => rmSync(state, { recursive: true }));
+const state = createSuiteFolder();
 const env = { XDG_STATE_HOME: state };
 const run = (...args: readonly string[]) => runCli([...args, '--project', project], { env });
 const prefixes = (text: string): readonly string[] => (text.match(/\bapi\S*(?= .*hello)/g) ?? []).sort();
@@ -88,13 +86,9 @@ test('a killed replica is named in the verdict, the report and the events', asyn
 });
 
 function follow(...args: readonly string[]): () => string {
-  const child = spawn(process.execPath, [cli, ...args, '--project', project], { env: plainEnvironment(env) });
+  const { child, output } = startCli([...args, '--project', project], { env });
   onTestFinished(() => void child.kill());
-  let output = '';
-  child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
-    output += chunk;
-  });
-  return () => output;
+  return () => output.stdout;
 }
 
 test('scaling a monitored member renames it without reporting a leader change', async () => {

@@ -1,8 +1,7 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { isProcessRunning } from '../../../source/base/process/is-running.ts';
 import { createSubprocessRunner, type RunSubprocess } from '../../../source/base/process/run.ts';
@@ -16,6 +15,7 @@ import { type MachineInfo, readMachineInfo } from '../../../source/platform/dock
 import { planInstall } from '../../../source/platform/docker/setup/setup-plan.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { appendSystemDirsToPath } from '../../../source/platform/programs.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 import { errorWith } from '../error-with.ts';
 
@@ -56,9 +56,8 @@ function packagesOf(machine: MachineInfo, missing = everything): readonly string
 
 let root: string;
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'paws-top-setup-'));
+  root = createTestFolder();
 });
-afterEach(() => rmSync(root, { recursive: true }));
 
 function put(path: string, text: string, mode = 0o644): string {
   const full = join(root, path);

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -10,6 +10,7 @@ import { Entrance, type SocketPair } from '../../../source/rehearsal/attach/agen
 import { maxWaitingStatements, Tracer } from '../../../source/rehearsal/attach/agent/tracer.ts';
 import { type Channel, openChannel } from '../../../source/rehearsal/attach/channel.ts';
 import { createTunnel, type Tunnel, type TunnelFunctions } from '../../../source/rehearsal/attach/tunnel.ts';
+import { listenOnLoopback } from '../../helpers/listen.ts';
 
 test('a channel carries results and error codes, and rejects its calls when it closes in the middle of a line', async () => {
   const there = new PassThrough();
@@ -65,8 +66,7 @@ test('open sockets are read in each form of address', () => {
 
 async function openEntrance(system: string, serve: (socket: Socket) => void, onPair = (_: SocketPair): void => {}) {
   const server = createServer((socket) => serve(socket.on('error', () => {})));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   const onFailure = vi.fn();
   const entrance = new Entrance({ system, member: 'db', address: '127.0.0.1', port }, { onPair, onFailure });
   const entrancePort = await entrance.listen();

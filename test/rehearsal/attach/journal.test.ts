@@ -1,12 +1,10 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { currentProcessIdentity } from '../../../source/base/process/identity.ts';
 import { describeAttachments } from '../../../source/journal/attachments.ts';
 import { openJournal } from '../../../source/journal/journal.ts';
 import { startLiveTrace } from '../../../source/rehearsal/attach/live-trace.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const undo = vi.hoisted(() => vi.fn(async () => {}));
 vi.mock('../../../source/rehearsal/attach/journal.ts', () => ({ journalAttachments: async () => undo }));
@@ -55,8 +53,7 @@ test('a member that starts is among the containers whose inspection is retried',
 });
 
 test('an attachment is described while its owner holds it', async () => {
-  const env = { XDG_STATE_HOME: await mkdtemp(join(tmpdir(), 'paws-attach-')) };
-  onTestFinished(() => rm(env.XDG_STATE_HOME, { recursive: true }));
+  const env = { XDG_STATE_HOME: createTestFolder() };
   const journal = openJournal({ env, project: 'shop' });
   const entry = {
     schema: 1,

@@ -1,10 +1,11 @@
 /** Sends the same statements to a real standby or replica and through a demoted relay, and compares the answers. */
 import { Redis } from 'ioredis';
-import pg from 'pg';
+import type pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { openRelays } from '../../../source/rehearsal/relay/open.ts';
 import type { ListeningRelay } from '../../../source/rehearsal/relay/relay.ts';
 import { startRedis } from '../../drills/measure/servers.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';
 
@@ -66,8 +67,7 @@ describe('PostgreSQL', () => {
   afterAll(() => Promise.all([relay?.close(), standby?.stop(), primary?.stop()]));
 
   async function connect(url: string): Promise<pg.Client> {
-    const client = new pg.Client(url);
-    await client.connect();
+    const client = await connectPostgres(url);
     onTestFinished(() => client.end());
     return client;
   }

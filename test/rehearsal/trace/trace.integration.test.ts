@@ -2,7 +2,6 @@
 
 import { writeFile } from 'node:fs/promises';
 import * as fc from 'fast-check';
-import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { isDamaged } from '../../../source/model/drills/rehearsal.ts';
 import { compareRequest } from '../../../source/rehearsal/rows/judge.ts';
@@ -10,6 +9,7 @@ import { learnProfile } from '../../../source/rehearsal/rows/profile.ts';
 import type { ObservedRequest } from '../../../source/rehearsal/rows/types.ts';
 import { anyStart, anySteps, judgeTables, listSlots, slotsSchema, toProgram, totalsSql } from './generated.ts';
 import '../../setup/fixed-seed.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type ShopServers, startShopServers } from '../shops.ts';
 import { cases, casesSchema, judgeRecording, type Recording, recordingsPath, withoutRows } from './programs.ts';
 import { type Program, startTracer, type Tracer } from './tracer.ts';
@@ -67,8 +67,7 @@ test('nothing is cut while a transaction is prepared', async () => {
 });
 
 test('for generated programs, the judge agrees with the tables', async () => {
-  const direct = new pg.Client(servers.urls.postgres);
-  await direct.connect();
+  const direct = await connectPostgres(servers.urls.postgres);
   onTestFinished(() => direct.end());
   async function readTotals(id: string): Promise<number[]> {
     const { rows } = await direct.query(totalsSql, [id]);

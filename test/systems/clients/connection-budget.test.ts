@@ -1,6 +1,6 @@
 import dns from 'node:dns/promises';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   allowExtraConnection,
@@ -9,14 +9,14 @@ import {
   loginRequest,
   withReservedConnections,
 } from '../../../source/systems/clients/connection-budget.ts';
+import { listenOnLoopback } from '../../helpers/listen.ts';
 
 /** Uses up the probes' share of a server that reads nothing, with connections that were all abandoned. */
 async function exhaustProbes(host = '127.0.0.1') {
   vi.spyOn(performance, 'now').mockReturnValue(0);
   const held: Socket[] = [];
   const server = createServer({ pauseOnConnect: true }, (socket) => held.push(socket));
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(server);
   onTestFinished(() => {
     vi.restoreAllMocks();
     server.close();

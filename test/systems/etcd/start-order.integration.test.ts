@@ -1,16 +1,15 @@
 /** etcd's start order, on the data directories that a real etcd leaves behind. */
-import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import type { StoredMember } from '../../../source/systems/contract/actions/start-order.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { describeStoppedMember, summarizeOrder, unordered } from '../../helpers/stored-member.ts';
+import { createSuiteFolder } from '../../helpers/temporary-folder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'paws-top-etcd-order-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = createSuiteFolder();
 
 beforeAll(async () => {
   await ensureDebianPackages('etcd-server');

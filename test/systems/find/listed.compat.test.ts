@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniServerSection } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
 
 // Members known only by address: paws-top is given no container engine and cannot find one.
@@ -16,10 +16,7 @@ x-pg: &pg
   image: paws-top/patroni
   command: [patroni, /patroni.yml]
   volumes: ["./patroni.yml:/patroni.yml:ro"]
-services:
-  etcd:
-    image: paws-top/etcd
-    command: etcd --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd:2379
+services:${etcdService}
   ${database('pg1')}
   ${database('pg2')}
   cache: { image: paws-top/redis, command: redis-server --requirepass hidden3 }
@@ -29,13 +26,7 @@ scope: metal
 restapi: { listen: "0.0.0.0:8008" }
 etcd3: { hosts: "etcd:2379" }
 bootstrap: { dcs: { loop_wait: 1, ttl: 20 }, initdb: [ { encoding: UTF8 }, no-sync ], pg_hba: [ host all all all md5, host replication all all md5 ] }
-postgresql:
-  listen: 0.0.0.0:5432
-  data_dir: /tmp/postgres
-  bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: [ no-sync, { checkpoint: fast } ]
-  parameters: { unix_socket_directories: /tmp, fsync: off }
-  authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
+${patroniServerSection()}
 `,
 });
 

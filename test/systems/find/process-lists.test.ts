@@ -1,7 +1,5 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { emptyReading } from '../../../source/base/reading.ts';
 import { problemsOf } from '../../../source/model/finding.ts';
@@ -9,6 +7,7 @@ import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** A container with a custom image, which only its process list identifies as Redis. */
@@ -75,10 +74,9 @@ test('remembers a member discovered from its etcd key when etcd is no longer ava
     key: base64(`/service/${scope}/members/first`),
     value: base64(JSON.stringify({ api_url: `http://pg-${scope}:8008/patroni` })),
   }));
-  const etcd = createServer((_, response) => response.end(JSON.stringify({ kvs }))).listen(0, '127.0.0.1');
-  onTestFinished(() => void etcd.close());
-  await once(etcd, 'listening');
-  const ports = [{ port: 2379, hostIp: '127.0.0.1', hostPort: (etcd.address() as AddressInfo).port }];
+  const etcd = createServer((_, response) => response.end(JSON.stringify({ kvs })));
+  const etcdPort = await listenForTest(etcd);
+  const ports = [{ port: 2379, hostIp: '127.0.0.1', hostPort: etcdPort }];
   const store = { ...details('store'), argv: ['etcd'], ports };
   const opaqueContainer = (id: string, state?: 'exited') => {
     const base = details(id, state);

@@ -1,11 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../../source/base/warnings.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { type StackQuery, selectStack } from '../../../source/systems/find/select-stack.ts';
 import { details } from '../../helpers/fake-engine.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 type Situation = {
   /** Each is `PROJECT FOLDER`, and then optionally `stopped`, `pod` or `app`, which is not a member. `-` is no project. */
@@ -18,8 +18,7 @@ type Situation = {
 
 /** Returns the stack's name, or else the code of the refusal. */
 function select({ projects, files = {}, cwd = 'shop', env = {}, purpose = 'watch' }: Situation): Promise<string> {
-  const root = mkdtempSync(join(tmpdir(), 'paws-top-intent-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = createTestFolder();
   mkdirSync(join(root, 'shop/api'), { recursive: true });
   symlinkSync(join(root, 'shop'), join(root, 'link'));
   for (const [name, text] of Object.entries(files)) {

@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
@@ -7,6 +6,7 @@ import { generateProjectFile } from '../../../source/commands/stack/init.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { runStackDiscovery } from '../../../source/systems/find/stack-discovery.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { labelled } from '../../platform/containers.ts';
 import { allowFile } from '../../trust/allow-file.ts';
 
@@ -19,13 +19,12 @@ services:
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'paws-discovery-'));
+  folder = createTestFolder();
   writeFileSync(join(folder, 'compose.yaml'), file);
   vi.stubEnv('XDG_STATE_HOME', folder);
 });
 afterEach(() => {
   vi.unstubAllEnvs();
-  rmSync(folder, { recursive: true });
 });
 
 function container(

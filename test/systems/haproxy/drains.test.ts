@@ -1,16 +1,13 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openDrainTracker } from '../../../source/systems/haproxy/drains.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { accessTo } from '../fake-server.ts';
 
 test('the status keeps its frontends while a drain is recorded', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'drains-'));
+  const folder = createTestFolder();
   vi.stubEnv('XDG_STATE_HOME', folder);
   onTestFinished(() => {
     vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true });
   });
 
   const drains = openDrainTracker(accessTo(1, 'haproxy'), async () => 1_000);

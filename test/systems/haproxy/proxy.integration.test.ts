@@ -1,11 +1,11 @@
-import { once } from 'node:events';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { type AddressInfo, connect } from 'node:net';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { haproxyDiscovery } from '../../../source/systems/haproxy/haproxy.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { createProxyOperator } from '../../helpers/proxy-actions.ts';
 import { startHaproxy } from '../../helpers/proxy-servers.ts';
@@ -26,9 +26,8 @@ const poll = <T>(getValue: () => T) => expect.poll(getValue, { timeout: 15_000 }
 /** A stand-in for Patroni's REST API. */
 async function member(isLeader: boolean) {
   const server = createServer((_request, response) => response.writeHead(role.isLeader ? 200 : 503).end());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close());
-  const role = { isLeader, port: (server.address() as AddressInfo).port };
+  const port = await listenForTest(server);
+  const role = { isLeader, port };
   return role;
 }
 

@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from 'vitest';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniServerSection } from '../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../helpers/other-image.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
 
@@ -23,10 +23,7 @@ const member = (name: string) => `
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: ${name}:5432
     command: [patroni, /patroni.yml]`;
 const composeFile = `
-services:
-  etcd:
-    image: paws-top/etcd
-    command: etcd --data-dir /tmp/etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://etcd:2379
+services:${etcdService}
 ${member('db1')}${member('db2')}
 `;
 // A killed leader may have WAL that its replica never received, and cannot rejoin without pg_rewind.
@@ -39,13 +36,7 @@ bootstrap:
   dcs: { loop_wait: 1, ttl: 12, retry_timeout: 5, synchronous_mode: true, postgresql: { use_pg_rewind: true } }
   initdb: [ { encoding: UTF8 }, no-sync ]
   pg_hba: [ host all all all md5, host replication all all md5 ]
-postgresql:
-  listen: 0.0.0.0:5432
-  data_dir: /tmp/postgres
-  bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: [ no-sync, { checkpoint: fast } ]
-  parameters: { unix_socket_directories: /tmp, fsync: off }
-  authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
+${patroniServerSection()}
 `;
 
 beforeAll(async () => {

@@ -1,12 +1,13 @@
 /** Full pools and a full server, seen through the built CLI. They fill up together, so the file waits for the threshold once. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import pg from 'pg';
+import type pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Level } from '../../../source/base/levels.ts';
 import { readPgbouncerStatus } from '../../../source/systems/pgbouncer/console.ts';
 import { openPostgresClient } from '../../../source/systems/postgres/client.ts';
 import { runCli } from '../../helpers/cli.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { connectTo, startPgbouncer } from '../../helpers/proxy-servers.ts';
 import { accessTo } from '../fake-server.ts';
@@ -18,11 +19,9 @@ const poll = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 50_000,
 let server: PostgresServer;
 let pooler: Awaited<ReturnType<typeof startPgbouncer>>;
 
-async function connect(port: number, database: string, application: string): Promise<pg.Client> {
+function connect(port: number, database: string, application: string): Promise<pg.Client> {
   const login = { user: 'postgres', password: postgresPassword, application_name: application };
-  const client = new pg.Client({ host: '127.0.0.1', port, database, ...login }).on('error', () => {});
-  await client.connect();
-  return client;
+  return connectPostgres({ port, database, ...login });
 }
 
 /** Takes all connections of a pool with a statement that need not return. */

@@ -1,11 +1,10 @@
-/** What a server and its other clients notice of the monitoring connections. */
-import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { openPostgresProbe } from '../../../source/systems/postgres/probes/probe.ts';
 import { queryPostgresOnce, withLogging } from '../../../source/systems/postgres/query-once.ts';
 import { PostgresRowReader } from '../../../source/systems/postgres/relay/rows/reader.ts';
 import { openActivityProbe } from '../../../source/systems/postgres/statements/activity.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 
 let server: PostgresServer;
@@ -85,14 +84,12 @@ test.each([
     server.query("select datname from pg_stat_activity where application_name = 'paws-top'", 'template1');
 
   // The copy keeps its lock while it waits for the transaction that has taken its name.
-  const rival = new pg.Client({
-    host: '127.0.0.1',
+  const rival = await connectPostgres({
     port: server.port,
     user: 'postgres',
     password: postgresPassword,
     database: 'template1',
   });
-  await rival.connect();
   onTestFinished(() => rival.end());
   await rival.query(`begin; alter database spare_${role} rename to copy_${role}`);
   const copying = server.query(`create database copy_${role} template ${watched}`, 'template1');

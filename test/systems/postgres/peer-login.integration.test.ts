@@ -4,13 +4,13 @@ import { once } from 'node:events';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
-import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { socketRelayCommand } from '../../../source/platform/kubernetes/socket-relay.ts';
 import { openPostgresClient } from '../../../source/systems/postgres/client.ts';
 import { openServerProbe } from '../../../source/systems/postgres/probes/server.ts';
 import { withMonitoringClient, withPostgresClient } from '../../../source/systems/postgres/query-once.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, startPostgres } from '../../helpers/postgres-server.ts';
 import { ensureDebianPackages } from '../../helpers/programs.ts';
 
@@ -88,8 +88,7 @@ test("another role's commit that waits for a standby is seen", async () => {
   onTestFinished(probe.close);
   await server.query("alter system set synchronous_standby_names = 'ANY 3 (a, b, c)'");
   await server.control('restart');
-  const shop = new pg.Client({ host, port: server.port, user: 'app', password: 'w', database: 'postgres' });
-  await shop.connect();
+  const shop = await connectPostgres({ host, port: server.port, user: 'app', password: 'w', database: 'postgres' });
   const commit = shop.query('insert into orders default values');
 
   await expect.poll(async () => (await probe.query()).waitingForSync, longPoll).toBe(1);

@@ -1,7 +1,7 @@
 /** Everything that works by an address also works through a default PgBouncer, as a role without privileges. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import pg from 'pg';
+import type pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import type { Report } from '../../../source/model/report.ts';
@@ -10,6 +10,7 @@ import { openMemberPostgresClient, openPostgresLedgerStore } from '../../../sour
 import { openPostgresHeartbeat } from '../../../source/systems/postgres/heartbeat.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { completeDiagnosis } from '../../helpers/diagnosis.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { commandInRoot } from '../../helpers/programs.ts';
 import { startPgbouncer } from '../../helpers/proxy-servers.ts';
@@ -34,8 +35,7 @@ function accessAt(port: number): MemberAccess {
 }
 
 async function connectAsApplication(port: number): Promise<pg.Client> {
-  const client = new pg.Client({ host: '127.0.0.1', port, user: 'app', password: postgresPassword, database: 'shop' });
-  await client.connect();
+  const client = await connectPostgres({ port, user: 'app', password: postgresPassword, database: 'shop' });
   onTestFinished(() => client.end());
   return client;
 }

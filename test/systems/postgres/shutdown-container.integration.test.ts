@@ -1,8 +1,9 @@
 /** A container that stops with SIGTERM, as Bitnami's image and many others do. The official one asks for SIGINT. */
-import pg from 'pg';
+import type pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import { runCli } from '../../helpers/cli.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { password, singlePostgresForFile } from '../../helpers/single-postgres.ts';
 import { checkSpeedGoal, expectWithinMs } from '../../helpers/time-limits.ts';
@@ -12,11 +13,9 @@ const graceS = 10;
 const { container, port } = singlePostgresForFile(project, { stop_signal: 'SIGTERM', stop_grace_period: `${graceS}s` });
 const longPoll = { timeout: 60_000 };
 
-async function connectAsShop(): Promise<pg.Client> {
+function connectAsShop(): Promise<pg.Client> {
   const login = { user: 'clerk', password, database: 'books', application_name: 'shop' };
-  const client = new pg.Client({ host: '127.0.0.1', port: port(), ...login }).on('error', () => {});
-  await client.connect();
-  return client;
+  return connectPostgres({ port: port(), ...login });
 }
 
 async function countOurSessions(): Promise<number> {

@@ -1,10 +1,10 @@
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
-import pg from 'pg';
+import { connect, createServer } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openPostgresClient } from '../../../source/systems/postgres/client.ts';
 import { openServerProbe } from '../../../source/systems/postgres/probes/server.ts';
 import { runCli } from '../../helpers/cli.ts';
+import { listenForTest } from '../../helpers/listen.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, startPostgres } from '../../helpers/postgres-server.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
@@ -46,8 +46,7 @@ test.each(['admin', 'app'])(
 );
 
 test.each(['admin', 'app'])('as %s, the client that a smart shutdown waits for is named', async (user) => {
-  const shop = new pg.Client({ connectionString: addressOf('app:w'), application_name: 'shop' });
-  await shop.connect();
+  const shop = await connectPostgres({ connectionString: addressOf('app:w'), application_name: 'shop' });
   const screen = await openScreen(user);
 
   const stopping = server.control('stop', '-m', 'smart');
@@ -64,12 +63,11 @@ test.each(['admin', 'app'])('as %s, a session through a TCP proxy is closed too'
     socket.on('error', () => upstream.destroy());
     socket.pipe(upstream).pipe(socket);
   });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void proxy.close());
+  const proxyPort = await listenForTest(proxy);
 
   const endpoint = { via: 'published', host: '127.0.0.1', port: server.port } as const;
   const login = { endpoint, database: 'postgres', credentials: { username, password: 'w' } };
-  const proxied = openPostgresClient({ ...endpoint, port: (proxy.address() as AddressInfo).port }, login);
+  const proxied = openPostgresClient({ ...endpoint, port: proxyPort }, login);
   onTestFinished(proxied.close);
   await proxied.ready();
   const probe = openServerProbe({ ...accessTo(server.port, 'patroni'), postgres: login }, 20_000, []);

@@ -1,10 +1,9 @@
-/** Imitates what ElastiCache and ACLs refuse. No real service is involved. */
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import { openRedisProbe } from '../../../source/systems/redis/probes/probe.ts';
 import { runCli } from '../../helpers/cli.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { accessTo } from '../fake-server.ts';
 import { redisRows } from '../versions/matrix.ts';
@@ -71,9 +70,7 @@ async function startElastiCacheFront(): Promise<number> {
       client.write(text, 'latin1');
     });
   });
-  onTestFinished(() => void front.close());
-  await once(front.listen(0, '127.0.0.1'), 'listening');
-  return (front.address() as AddressInfo).port;
+  return listenForTest(front);
 }
 
 test('ElastiCache is recognised, and nothing is claimed about its tolerance', async () => {

@@ -1,5 +1,4 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { SystemName } from '../../../source/base/topology.ts';
@@ -10,6 +9,7 @@ import { openEtcdGateway } from '../../../source/systems/clients/etcd-api/gatewa
 import { sendPatroniChange } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { errorWithCode } from '../../helpers/code-matchers.ts';
+import { listenOnLoopback } from '../../helpers/listen.ts';
 import { accessTo } from '../fake-server.ts';
 
 const own = certificatesFor('db.example');
@@ -38,14 +38,14 @@ async function startRecordingServer(answer: 'S' | 'N' | null, reply = '') {
     sockets.push(socket.on('error', () => {}));
     if (answer === null) secure(socket);
     else socket.once('data', () => socket.write(answer) && (answer === 'S' ? secure : record)(socket));
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
+  });
+  const port = await listenOnLoopback(server);
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
   return {
-    port: (server.address() as AddressInfo).port,
+    port,
     /** Everything that arrived before the client left. */
     async received(): Promise<string> {
       await expect.poll(() => sockets.every(({ destroyed }) => destroyed)).toBe(true);

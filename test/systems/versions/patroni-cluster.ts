@@ -1,7 +1,8 @@
 /** A Patroni cluster of two members with one etcd, in synchronous mode. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import pg from 'pg';
+import type pg from 'pg';
+import { connectPostgres, queryPostgres } from '../../helpers/postgres-client.ts';
 import { ensureCondaPackage, ensureDebianPackages } from '../../helpers/programs.ts';
 import { eventually } from '../../helpers/stack.ts';
 import type { postgresRows } from './matrix.ts';
@@ -77,26 +78,16 @@ export async function stopPostgres(data: string): Promise<void> {
   await eventually(() => (existsSync(file) ? null : true), waitTimeoutMs);
 }
 
+const login = { user: 'postgres', password, application_name: 'shop' };
+
 /** Connects as the application `shop`. The connection ends with `end` or with the server. */
-export async function connectClient(port: number | undefined, database = 'postgres'): Promise<pg.Client> {
-  const client = new pg.Client({
-    host: '127.0.0.1',
-    port,
-    user: 'postgres',
-    password,
-    database,
-    application_name: 'shop',
-  });
-  client.on('error', () => {});
-  await client.connect();
-  return client;
+export function connectClient(port: number | undefined, database = 'postgres'): Promise<pg.Client> {
+  return connectPostgres({ ...login, port, database });
 }
 
 /** Runs SQL on a new connection and returns the rows of its last statement. */
-export async function runSql(port: number | undefined, sql: string, database?: string): Promise<pg.QueryResultRow[]> {
-  const client = await connectClient(port, database);
-  return [await client.query(sql).finally(() => client.end())].flat().at(-1)?.rows ?? [];
-}
+export const runSql = (port: number | undefined, sql: string, database = 'postgres'): Promise<pg.QueryResultRow[]> =>
+  queryPostgres({ ...login, port, database }, sql);
 
 /**
  * Returns the errors and warnings that PostgreSQL logged for sessions of paws-top and of the programs that it runs. A restart

@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { Redis } from 'ioredis';
-import pg from 'pg';
+import type pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
+import { connectPostgres } from '../../helpers/postgres-client.ts';
 import { type PostgresServer, postgresBin, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { now, openTerminal, type PtyTerminal } from '../../helpers/pty.ts';
@@ -44,15 +45,7 @@ describe('one PostgreSQL container with its default settings', () => {
   const database = singlePostgresForFile(project);
 
   async function connect(): Promise<pg.Client> {
-    const client = new pg.Client({
-      host: '127.0.0.1',
-      port: database.port(),
-      user: 'clerk',
-      password,
-      database: 'books',
-    });
-    client.on('error', () => {}); // the fix ends a session
-    await client.connect();
+    const client = await connectPostgres({ port: database.port(), user: 'clerk', password, database: 'books' });
     onTestFinished(() => client.end());
     return client;
   }

@@ -1,16 +1,15 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { ServiceReader } from '../../../source/evidence/services/types.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
 const url = 'http://localhost:3210/';
 
 async function pressOn(service: string, env: Record<string, string> = {}) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-browser-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const opened = join(folder, 'opened');
   for (const name of ['open', 'xdg-open'])
     writeFileSync(join(folder, name), `#!/bin/sh\nprintf %s "$1" > ${opened}\n`, { mode: 0o755 });

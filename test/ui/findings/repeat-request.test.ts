@@ -1,12 +1,11 @@
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { hasRecovered } from '../../../source/evidence/recoveries.ts';
 import type { Finding } from '../../../source/model/finding.ts';
 import { createReason } from '../../../source/model/member-reasons.ts';
 import { isolateSavedState } from '../../evidence/corpus/replay.ts';
 import { openFakeFeed } from '../../evidence/services/fake-feed.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 import { fakeActions } from '../screens/fake-actions.ts';
 import { openScreen, type ScreenTestOptions, viewOf } from '../screens/screen.ts';
@@ -27,11 +26,9 @@ async function open(
   const server = createServer(({ method, url }, response) => {
     requests.push(`${method} ${url}`);
     response.writeHead(status, { location: '/login' }).end();
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  onTestFinished(() => void server.close());
+  });
+  const hostPort = await listenForTest(server);
 
-  const hostPort = (server.address() as AddressInfo).port;
   const ports = [3_000, ...otherPorts].map((port) => ({ hostIp: null, hostPort, port }));
   const web = { ...container('web', null), ports };
   const evidence = { at: 0, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [note] };

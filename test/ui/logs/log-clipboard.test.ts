@@ -1,8 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { clipboardSequence, fitToClipboard, setClipboard } from '../../../source/ui/logs/log-clipboard.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const decoded = (base64: string) => Buffer.from(base64, 'base64').toString();
 const plain = (text: string) => `\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`;
@@ -44,8 +44,7 @@ test('oversized text is cut at a line boundary, or at a character boundary if it
 
 /** Creates a PATH with only these programs. Each records its arguments and input, and exits with its status. */
 function fakePrograms(statuses: Record<string, number>) {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-clipboard-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const kept = join(folder, 'kept');
   writeFileSync(kept, '');
   for (const [name, status] of Object.entries(statuses)) {

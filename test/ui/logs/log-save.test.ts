@@ -1,7 +1,7 @@
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import { createLogMasker } from '../../../source/logs/mask.ts';
 import type { LogBuffer, LogSource } from '../../../source/logs/types.ts';
@@ -14,16 +14,11 @@ import {
   snapshotLogLines,
 } from '../../../source/ui/logs/log-save.ts';
 import type { LogLayout } from '../../../source/ui/logs/log-types.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.parse('2026-11-23T21:04:11.123Z');
 const sources: readonly LogSource[] = [{ index: 0, container: 'paws-etcd1-1', service: 'etcd1' }];
-
-function folder(): string {
-  const path = mkdtempSync(join(tmpdir(), 'paws-save-'));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  return path;
-}
 
 function filled(lines: readonly string[], bound = 200_000): { buffer: LogBuffer; shown: LogLayout } {
   const buffer = createLogBuffer({ lines: bound, bytes: 64_000_000 });
@@ -47,7 +42,7 @@ const save = (path: string, { buffer, shown }: ReturnType<typeof filled>, slots 
   saveLogLines(path, snapshotLogLines(slots, buffer, path), sources, mask);
 
 test('plain lines are prefixed with time and service and are otherwise unchanged', async () => {
-  const path = join(folder(), 'a.log');
+  const path = join(createTestFolder(), 'a.log');
   expect(await save(path, filled(['one \x1b[31mred', 'two', 'three ✓']))).toBe(path);
   expect(readFileSync(path, 'utf8')).toBe(
     [
@@ -61,7 +56,7 @@ test('plain lines are prefixed with time and service and are otherwise unchanged
 });
 
 test('a .json file name produces one JSON object per line', async () => {
-  const path = join(folder(), 'a.json');
+  const path = join(createTestFolder(), 'a.json');
   await save(path, filled(['{"a":1}', 'x']));
   const objects = readFileSync(path, 'utf8').trim().split('\n');
   expect(objects.map((text) => JSON.parse(text))).toEqual([
@@ -78,7 +73,7 @@ test('a .json file name produces one JSON object per line', async () => {
 });
 
 test('an existing file is never overwritten', async () => {
-  const path = join(folder(), 'a.b.log');
+  const path = join(createTestFolder(), 'a.b.log');
   writeFileSync(path, 'mine');
   const saved = [await save(path, filled(['x'])), await save(path, filled(['x']))];
   expect(saved).toEqual([path.replace('.log', '-1.log'), path.replace('.log', '-2.log')]);
@@ -87,7 +82,7 @@ test('an existing file is never overwritten', async () => {
 
 test('saves all of 100 000 lines without blocking the event loop for long', async () => {
   const all = filled(Array.from({ length: 100_000 }, (_, index) => `line ${index} ${'x'.repeat(80)}`));
-  const path = join(folder(), 'a.log');
+  const path = join(createTestFolder(), 'a.log');
   const copied = snapshotLogLines(all.shown.slots(), all.buffer, path);
   let turns = 0;
   const turn = () => {
@@ -110,7 +105,7 @@ test('saves all of 100 000 lines without blocking the event loop for long', asyn
 test('lines evicted during the save are included, and lines added during it are not', async () => {
   const old = Array.from({ length: 1_000 }, (_, index) => `old ${index}`);
   const all = filled(old, 1_000);
-  const path = join(folder(), 'a.log');
+  const path = join(createTestFolder(), 'a.log');
   const saving = save(path, all);
   add(all.buffer, Array(600).fill('new'), 1_000);
   await saving;
@@ -127,7 +122,7 @@ test('suggests a path in a writable directory and resolves typed paths', () => {
 });
 
 test('saving to a directory fails without creating a numbered file next to it', async () => {
-  const inside = join(folder(), 'logs');
+  const inside = join(createTestFolder(), 'logs');
   mkdirSync(inside);
   const error = await save(inside, filled(['x'])).catch((thrown: unknown) => thrown);
   expect(describeSaveError(error, inside)).toContain(`${inside}: is a directory`);
@@ -135,7 +130,7 @@ test('saving to a directory fails without creating a numbered file next to it', 
 });
 
 test('save errors are reported as readable messages', async () => {
-  const here = folder();
+  const here = createTestFolder();
   for (const [path, subject, reason] of [
     [join(here, 'none', 'a.log'), `${join(here, 'none')} `, 'not found'],
     [join(here, 'x'.repeat(300)), join(here, 'x'.repeat(300)), 'file name too long'],

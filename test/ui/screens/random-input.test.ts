@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { keyBindings } from '../../../source/keys/bindings.ts';
 import { isTooSmall } from '../../../source/ui/overview/layout.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { bytesOfChord } from '../key-bytes.ts';
 import { fakeActions } from './fake-actions.ts';
 import { fakeDrills } from './fake-drills.ts';
@@ -75,11 +73,10 @@ async function perform(screen: TestScreen, next: Step): Promise<void> {
 /** The keys can save a log. */
 function enterTemporaryFolder(): void {
   const previous = process.cwd();
-  const folder = mkdtempSync(join(tmpdir(), 'paws-random-input-'));
+  const folder = createTestFolder();
   process.chdir(folder);
   onTestFinished(() => {
     process.chdir(previous);
-    rmSync(folder, { recursive: true });
   });
 }
 

@@ -1,8 +1,8 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openTerminal } from '../../helpers/pty.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 
 const env = {
   DOCKER_HOST: 'unix:///nowhere/docker.sock',
@@ -11,8 +11,7 @@ const env = {
 };
 
 test.each(['now', 'later', 'event'])('the screen outlives an uncaught error (%s), and logs it', async (THROWS) => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-errors-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const log = join(folder, 'debug.log');
   const terminal = openTerminal({ args: ['--debug', log], env: { ...env, THROWS } });
   onTestFinished(() => terminal.close());

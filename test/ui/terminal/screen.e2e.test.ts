@@ -1,9 +1,9 @@
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { ensureStack, eventually, project, projectArgs } from '../../helpers/stack.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { openScreen } from './live-screen.ts';
 
 beforeAll(ensureStack);
@@ -15,8 +15,7 @@ function momentOf(screen: string): number | null {
 }
 
 test('keys step back and forward through history, changes are refused in the past, and R records to a file', async () => {
-  const state = await mkdtemp(join(tmpdir(), 'paws-past-'));
-  onTestFinished(() => rm(state, { recursive: true, force: true }));
+  const state = createTestFolder();
   const terminal = await openScreen(/● OK/, { args: ['--interval', '500'], env: { XDG_STATE_HOME: state } });
   terminal.press('R');
   await terminal.waitFor(/● REC/);

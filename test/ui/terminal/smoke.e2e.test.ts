@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
 import type { Diagnosis } from '../../../source/systems/contract/diagnosis/check.ts';
-import { createTemporaryFolder } from '../../drills/measure/harness.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { now, openTerminal } from '../../helpers/pty.ts';
 import {
@@ -17,6 +16,7 @@ import {
   project,
   projectArgs,
 } from '../../helpers/stack.ts';
+import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';
 import { expectCleanQuit } from './clean-quit.ts';
 import { confirmAction, openScreen, readPasswords } from './live-screen.ts';
@@ -50,7 +50,7 @@ test('status --json reports the healthy full stack', () => {
 });
 
 test("beside the running included stack, status and the screen mean the folder's project, which is down", async () => {
-  const cwd = createTemporaryFolder();
+  const cwd = createTestFolder();
   writeFileSync(join(cwd, 'compose.yaml'), 'name: smoke-shop\nservices: { db: { image: redis } }');
   expect(await runCli(['status', '--line'], { cwd })).toMatchObject({
     code: 3,

@@ -1,8 +1,8 @@
-import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../../../source/ledger/ledgers.ts';
 import type { MemberAccess } from '../../../../source/model/access.ts';
 import type { Ledger } from '../../../../source/model/drills/ledger.ts';
+import { startHttp } from '../../../drills/fake-etcd.ts';
 import { accessTo } from '../../fake-server.ts';
 
 type Reply = { readonly status?: number; readonly body: unknown } | 'hangs' | 'resets';
@@ -27,24 +27,12 @@ async function startEtcd(put: (id: string) => Reply | null = () => null, gateway
     const kvs = page.map((key) => ({ key: Buffer.from(key).toString('base64') }));
     return { body: { header: { revision: '7' }, kvs, ...(page.length < keys.length ? { more: true } : {}) } };
   };
-  const server = createServer((request, response) => {
-    let received = '';
-    request.on('data', (chunk: Buffer) => {
-      received += chunk.toString();
-    });
-    request.on('end', () => {
-      const planned = reply(request.url ?? '', JSON.parse(received));
-      if (planned === 'resets') request.socket.destroy();
-      else if (planned !== 'hangs') response.writeHead(planned.status ?? 200).end(JSON.stringify(planned.body));
-    });
+  const { port } = await startHttp((path, body, _response, request) => {
+    const planned = reply(path, body as Record<string, unknown>);
+    if (planned === 'resets') request.socket.destroy();
+    return typeof planned === 'string' ? null : planned;
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  onTestFinished(() => {
-    server.closeAllConnections();
-    server.close();
-  });
-  const address = server.address();
-  return { stored, port: typeof address === 'object' && address !== null ? address.port : 0 };
+  return { stored, port };
 }
 
 async function ledgerOf(port: number, maxAttempts: number, more: Partial<MemberAccess> = {}): Promise<Ledger> {

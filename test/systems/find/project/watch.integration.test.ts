@@ -1,5 +1,3 @@
-/** Watches an ordinary project while `docker compose` changes it. Each test continues from the previous one. */
-import { spawn } from 'node:child_process';
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,9 +6,9 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
 import type { Report } from '../../../../source/model/report.ts';
 import { postgresService } from '../../../evidence/errors/application.ts';
-import { runCli } from '../../../helpers/cli.ts';
+import { runCli, startCli } from '../../../helpers/cli.ts';
 import { foreignStack } from '../../../helpers/foreign-stack.ts';
-import { cli, openTerminal, type PtyTerminal, plainEnvironment } from '../../../helpers/pty.ts';
+import { openTerminal, type PtyTerminal } from '../../../helpers/pty.ts';
 import { stopProcess } from '../../../helpers/stop-process.ts';
 
 const name = 'foreign-watched-shop';
@@ -72,14 +70,10 @@ async function statusLine(...args: readonly string[]) {
 
 /** Runs `events --follow` until the test ends. */
 async function followEvents(): Promise<() => string> {
-  const child = spawn(process.execPath, [cli, 'events', '--follow', '--json'], { cwd, env: plainEnvironment(env) });
+  const { child, output } = startCli(['events', '--follow', '--json'], { cwd, env });
   onTestFinished(() => stopProcess(child));
-  let output = '';
-  child.stdout.on('data', (chunk) => {
-    output += chunk;
-  });
-  await expect.poll(() => output).toContain('monitor.started');
-  return () => output.slice(output.indexOf('monitor.started'));
+  await expect.poll(() => output.stdout).toContain('monitor.started');
+  return () => output.stdout.slice(output.stdout.indexOf('monitor.started'));
 }
 
 let screen: PtyTerminal;

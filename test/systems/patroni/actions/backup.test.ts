@@ -1,9 +1,8 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
-import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { cancelledMessage } from '../../../../source/systems/contract/actions/preview.ts';
 import type { Action } from '../../../../source/systems/contract/actions/types.ts';
 import { isReplicationRestored } from '../../../../source/systems/patroni/leadership.ts';
@@ -13,6 +12,7 @@ import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dep
 import { type FakeProcess, fakeExec, fakePatroniMember } from '../../../actions/fake-exec.ts';
 import { sampleDump } from '../../../actions/sample-dump.ts';
 import { healthySnapshot, noLeader, withChanges } from '../../../helpers/snapshots.ts';
+import { createTestFolder } from '../../../helpers/temporary-folder.ts';
 
 const system = { name: 'patroni', title: 'Patroni', leaderRole: 'leader' } as const;
 const backupAction = createBackupAction(system);
@@ -20,8 +20,7 @@ const restoreAction = createRestoreAction(system, isReplicationRestored, { isAlw
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'paws-backup-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  folder = createTestFolder();
 });
 
 /** Sets up the healthy stack with patroni2 as leader. `act` simulates each process that is run in its container. */

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, test } from 'vitest';
 import type { DrillReport } from '../../../../source/model/drills/report.ts';
 import type { Report } from '../../../../source/model/report.ts';
 import { runCli } from '../../../helpers/cli.ts';
-import { defineForeignStack, waitForReport } from '../../../helpers/foreign-stack.ts';
+import { defineForeignStack, patroniServerSection, waitForReport } from '../../../helpers/foreign-stack.ts';
 import { buildAlternativeImage } from '../../../helpers/other-image.ts';
 import { ensureCondaPackage } from '../../../helpers/programs.ts';
 
@@ -23,13 +23,7 @@ bootstrap:
   dcs: { loop_wait: 2, ttl: 20, retry_timeout: 5, synchronous_mode: true, postgresql: { use_pg_rewind: true } }
   initdb: [ { encoding: UTF8 }, no-sync ]
   pg_hba: [ host all all all md5, host replication all all md5 ]
-postgresql:
-  listen: 0.0.0.0:5432
-  data_dir: /tmp/postgres
-  bin_dir: /usr/lib/postgresql/15/bin
-  basebackup: [ no-sync, { checkpoint: fast } ]
-  parameters: { unix_socket_directories: /tmp, fsync: off, wal_keep_size: 1GB }
-  authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
+${patroniServerSection('wal_keep_size: 1GB')}
 `;
 
 const member = (name: string, environment: object) => ({

@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import * as fc from 'fast-check';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { DumpScanner } from '../../../../source/systems/postgres/backup/dump-summary.ts';
 import { readDumpChunks, restoreVersionProblem } from '../../../../source/systems/postgres/backup/restore-file.ts';
 import { DumpRewriter } from '../../../../source/systems/postgres/backup/restore-rewrite.ts';
@@ -14,6 +13,7 @@ import {
   swapDatabasesSql,
 } from '../../../../source/systems/postgres/backup/restore-sql.ts';
 import { databaseDump, sampleDump } from '../../../actions/sample-dump.ts';
+import { createTestFolder } from '../../../helpers/temporary-folder.ts';
 
 function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
   const bytes = Buffer.from(text);
@@ -310,8 +310,7 @@ test.each([
   ['pg_dump', databaseDump(`INSERT INTO public.t VALUES ('${'\r\n'.repeat(300_000)}');`)],
   ['pg_dumpall', sampleDump()],
 ])('a file of %s with Windows line endings is read as the original, wherever a chunk ends', async (_, original) => {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-dump-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   writeFileSync(join(folder, 'x.sql'), original.replaceAll('\n', '\r\n'));
   const read = await readText(readDumpChunks(join(folder, 'x.sql')));
   expect(read === original).toBe(true);

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openPostgresClient } from '../../../../source/systems/postgres/client.ts';
 import { certificatesFor } from '../../../helpers/certificates.ts';
+import { createTestFolder } from '../../../helpers/temporary-folder.ts';
 import { closedPort, startServer } from '../../fake-server.ts';
 
 /** AuthenticationOk and ReadyForQuery. */
@@ -14,7 +14,7 @@ const welcome = Buffer.from([82, 0, 0, 0, 8, 0, 0, 0, 0, 90, 0, 0, 0, 5, 73]);
 
 /** Starts a TLS server that, like Postgres with `ssl_ca_file`, accepts no client certificate but rejects an untrusted one. */
 async function startSecured(files: Readonly<Record<string, string>>): Promise<number> {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-secured-'));
+  const folder = createTestFolder();
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const port = await closedPort();
   const own = ['-cert', 'node.pem', '-key', 'node.key', '-CAfile', 'ca.pem'];
@@ -22,7 +22,6 @@ async function startSecured(files: Readonly<Record<string, string>>): Promise<nu
   const server = spawn('openssl', ['s_server', '-accept', `127.0.0.1:${port}`, ...own, ...verify], { cwd: folder });
   onTestFinished(() => {
     server.kill();
-    rmSync(folder, { recursive: true });
   });
   await once(server.stdout, 'data'); // openssl prints ACCEPT when it is listening
   server.stdout.on('data', (chunk: Buffer) => {

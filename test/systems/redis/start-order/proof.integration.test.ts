@@ -1,16 +1,5 @@
 /** Which node starts first, given what real servers have stored or report. The servers are plain processes. */
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { FileEntry } from '../../../../source/platform/files.ts';
@@ -18,16 +7,11 @@ import { stackStateDir } from '../../../../source/platform/state-dir.ts';
 import type { StoredMember } from '../../../../source/systems/contract/actions/start-order.ts';
 import { orderRedisStart } from '../../../../source/systems/redis/start-order/order.ts';
 import { startRedis } from '../../../drills/measure/servers.ts';
+import { createTestFolder } from '../../../helpers/temporary-folder.ts';
 import { accessTo } from '../../fake-server.ts';
 
-function createFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-proof-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-}
-
 beforeEach(() => {
-  vi.stubEnv('XDG_STATE_HOME', createFolder());
+  vi.stubEnv('XDG_STATE_HOME', createTestFolder());
   return () => vi.unstubAllEnvs();
 });
 
@@ -58,14 +42,14 @@ const describeMember = (name: string, argv: readonly string[], folder: string): 
 });
 
 function describeSentinel(master: string, epoch: number): StoredMember {
-  const folder = createFolder();
+  const folder = createTestFolder();
   writeFileSync(join(folder, 's.conf'), `sentinel monitor m ${master} 6379 2\nsentinel config-epoch m ${epoch}\n`);
   return { ...describeMember('s1', ['redis-server', '/data/s.conf', '--sentinel'], folder), system: 'sentinel' };
 }
 
 type Node = Awaited<ReturnType<typeof startNode>>;
 
-async function startNode(name: string, appendOnly: string, masterName: string | null, folder = createFolder()) {
+async function startNode(name: string, appendOnly: string, masterName: string | null, folder = createTestFolder()) {
   const lines = [
     `dir ${folder}`,
     `appendonly ${appendOnly}`,
@@ -316,7 +300,7 @@ test('first starts, unrelated servers, caches and replicas of another site need 
   const cache = (name: string, ...options: string[]) =>
     describeMember(name, ['redis-server', '--save', '', ...options], holder.folder);
   for (const members of [
-    [define('r1', '/unread.conf', createFolder()), define('r2', '--replicaof r1 6379', createFolder())],
+    [define('r1', '/unread.conf', createTestFolder()), define('r2', '--replicaof r1 6379', createTestFolder())],
     [holder.stopped, define('r2', '--port 6379')],
     [cache('r1'), cache('r2', '--replicaof', 'r1', '6379')],
     [
@@ -332,7 +316,7 @@ test('data that cannot be found is a doubt', async () => {
   const { r2, end } = await startGroup('no');
   await end('stop');
   const hidden = {
-    ...describeMember('r1', ['redis-server', '/unread.conf'], createFolder()),
+    ...describeMember('r1', ['redis-server', '/unread.conf'], createTestFolder()),
     hasMountedFiles: async () => true,
   };
   expect(await order([hidden, r2.stopped])).toEqual(asks);

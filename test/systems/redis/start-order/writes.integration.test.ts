@@ -1,6 +1,5 @@
 /** A change of roles loses no acknowledged write. The servers are plain processes. */
-import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
@@ -17,16 +16,11 @@ import type { NodeFacts, SentinelFacts } from '../../../../source/systems/redis/
 import { releaseReturnedMaster } from '../../../../source/systems/redis/start-order/returned-master.ts';
 import { RoleKeeper } from '../../../../source/systems/redis/start-order/roles.ts';
 import { startRedis } from '../../../drills/measure/servers.ts';
+import { createTestFolder } from '../../../helpers/temporary-folder.ts';
 import { accessTo } from '../../fake-server.ts';
 
-function createFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-writes-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-}
-
 beforeEach(() => {
-  vi.stubEnv('XDG_STATE_HOME', createFolder());
+  vi.stubEnv('XDG_STATE_HOME', createTestFolder());
   return () => vi.unstubAllEnvs();
 });
 
@@ -115,7 +109,7 @@ describe('a node that has returned as a master', () => {
 
   describe('with a replayed log', () => {
     async function restart() {
-      const folder = createFolder();
+      const folder = createTestFolder();
       const lines = ['appendonly yes', 'appendfsync always', `dir ${folder}`];
       const former = await startNode('r1', lines);
       await former.call('xgroup', 'create', 'events', 'workers', '$', 'mkstream');

@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { redirectWarnings } from '../../../../../source/base/warnings.ts';
@@ -7,6 +6,7 @@ import { openEtcdGateway } from '../../../../../source/systems/clients/etcd-api/
 import { discoverFromAddresses } from '../../../../../source/systems/find/start-address.ts';
 import { readLeaderKey } from '../../../../../source/systems/patroni/dcs/etcd/leader-key.ts';
 import { startEtcd, startHttp } from '../../../../drills/fake-etcd.ts';
+import { createTestFolder } from '../../../../helpers/temporary-folder.ts';
 import { accessTo } from '../../../fake-server.ts';
 
 function startEtcdWith(keys: Readonly<Record<string, string>>) {
@@ -51,8 +51,7 @@ test("patronictl's file leads to the members in its namespace and group, and the
     ...keysOf('/team/db/shop/0/', 'coordinator', await startPatroni('coordinator')),
     ...keysOf('/team/db/shop/1/', 'worker', await startPatroni('worker')),
   });
-  const folder = mkdtempSync(join(tmpdir(), 'paws-top-patronictl-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = createTestFolder();
   const file = join(folder, 'patronictl.yaml');
   writeFileSync(file, `{ scope: shop, namespace: team/db, citus: { group: 1 }, etcd3: { host: "127.0.0.1:${port}" } }`);
   const warnings: string[] = [];
