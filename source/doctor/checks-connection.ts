@@ -10,11 +10,11 @@ import { addMemberAvailability, diagnoseMember } from '../model/presence.ts';
 import { listProbeKeys, systemNames } from '../systems/by-system.ts';
 import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
+import { explainEngineProblems } from './same-problem.ts';
 
 /** Covers members that are known by address. Members that run in containers are covered by the container checks. */
 export const listedMemberCheck: DoctorCheck = {
   id: 'machine.listed-member',
-  area: 'machine',
   appliesWithoutEngine: true,
   what: 'every server given by address accepts the connection and the login',
   why: 'A server that cannot be queried is neither monitored nor examined.',
@@ -23,7 +23,7 @@ export const listedMemberCheck: DoctorCheck = {
   find: (facts) =>
     facts.addressProblem === undefined
       ? findMemberProblems(facts)
-      : [describeProblem('machine.listed-member', null, facts.addressProblem)],
+      : [explainEngineProblems(describeProblem('machine.listed-member', null, facts.addressProblem), facts)],
 };
 
 function findMemberProblems({ stackState }: DoctorFacts): readonly CheckFinding[] {

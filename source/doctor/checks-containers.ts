@@ -29,7 +29,6 @@ const memoryAdvice =
 export const containerChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.ended',
-    area: 'containers',
     what: 'every container of the stack is running',
     why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the engine does not restart the container; you must start it manually.',
     fix: 'paws-top up',
@@ -41,7 +40,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.paused',
-    area: 'containers',
     what: 'no container is paused',
     why: 'A paused member accepts connections but never answers, so its clients hang until they time out.',
     fix: 'docker unpause NAME',
@@ -53,7 +51,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.unhealthy',
-    area: 'containers',
     what: 'health checks pass',
     why: 'A container that fails its health check is running but may not be serving requests.',
     fix: healthLogCommand('NAME'),
@@ -63,7 +60,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.out-of-memory',
-    area: 'containers',
     what: 'no process was killed by the out-of-memory killer',
     why: 'When a container reaches its memory limit, the kernel kills its largest process. A database must then run crash recovery, often repeatedly.',
     fix: memoryAdvice,
@@ -72,7 +68,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.memory',
-    area: 'containers',
     what: 'no container is close to its memory limit',
     why: 'When a container reaches its memory limit, the kernel kills its largest process.',
     fix: memoryAdvice,
@@ -89,7 +84,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.memory-limit',
-    area: 'containers',
     what: 'memory limits are set if the stack uses most of the machine’s memory',
     why: 'Without limits, one container can use up the memory that the others need.',
     fix: 'Give each service a mem_limit (or deploy.resources.limits.memory) in the compose file.',
@@ -98,7 +92,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.networks',
-    area: 'containers',
     what: 'containers are reachable on their network by service name',
     why: 'A container that is manually disconnected and reconnected loses its DNS alias and static address, so the other containers cannot find it.',
     fix: 'docker network connect --alias SERVICE NETWORK NAME',
@@ -107,7 +100,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.open-ports',
-    area: 'containers',
     what: 'ports are published on loopback only',
     why: 'A port published without an address is open to anyone who can reach this machine. Docker’s published ports bypass most firewalls.',
     fix: 'Publish the port as 127.0.0.1:PORT:PORT in the compose file.',
@@ -116,7 +108,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.default-passwords',
-    area: 'containers',
     what: 'no default or easily guessed passwords are in use',
     why: 'Attackers who scan for open databases try these passwords first.',
     fix: 'Set a random password (`openssl rand -hex 16`). Also change it inside the database, or the old password stays valid.',
@@ -125,7 +116,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.drift',
-    area: 'containers',
     what: 'containers match the compose file',
     why: 'The next `up` will recreate every container whose configuration has changed, possibly when you do not expect it.',
     fix: `${driftAdvice}\npaws-top up`,
@@ -135,7 +125,6 @@ export const containerChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'containers.stale-images',
-    area: 'containers',
     what: 'containers run the current version of their image',
     why: 'Changes and fixes in an image take effect only when its containers are recreated.',
     fix: 'paws-top up',

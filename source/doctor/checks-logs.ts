@@ -4,7 +4,6 @@ import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/c
 
 export const recurringLogLineCheck: DoctorCheck = {
   id: 'containers.recurring-errors',
-  area: 'containers',
   what: 'no member keeps logging the same warning or error',
   why: 'A member can report itself as healthy while it fails at something again and again.',
   fix: 'Read the lines around it: paws-top logs MEMBER',

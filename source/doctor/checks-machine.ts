@@ -1,13 +1,14 @@
 import { isOlderVersion } from '../base/fields.ts';
-import { formatBytes, formatDuration, formatList, plural, sanitizeLine } from '../base/format.ts';
+import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
 import type { Finding } from '../model/finding.ts';
 import type { EngineFacts } from '../platform/diagnostics.ts';
 import { cidrsOverlap, subnetsOfContainers } from '../platform/networks.ts';
-import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import { createFinding, type DoctorCheck, hasCode } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { MiB } from '../systems/contract/metrics.ts';
 import { listedMemberCheck } from './checks-connection.ts';
+import { explainEngineProblems } from './same-problem.ts';
 
 const GiB = 2 ** 30;
 /** Memory is nearly exhausted if what is available is below both of these. */
@@ -25,19 +26,20 @@ const withEngineFacts =
 export const machineChecks: readonly DoctorCheck[] = [
   {
     id: 'machine.engine',
-    area: 'machine',
     what: 'a container engine is available',
     why: 'The stack runs in containers, so it cannot be started or monitored without an engine.',
     fix: 'Start Docker or Podman, or select another engine with --host.',
     source: 'docs.docker.com/engine/install, podman.io/docs/installation',
-    find: ({ noEngine }) =>
-      noEngine === undefined
-        ? []
-        : [createFinding('machine.engine', 'bad', null, noEngine.message, 'GET /version', noEngine.advice)],
+    find(facts) {
+      const { message, advice } = facts.noEngine ?? {};
+      if (message === undefined) return [];
+      return [
+        explainEngineProblems(createFinding('machine.engine', 'bad', null, message, 'GET /version', advice), facts),
+      ];
+    },
   },
   {
     id: 'machine.engine-version',
-    area: 'machine',
     what: 'the engine is new enough',
     why: 'Docker before 20.10 and Podman before 4 lack parts of the API that Compose and paws-top use.',
     fix: 'Update the engine with your system’s package manager.',
@@ -49,7 +51,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.compose',
-    area: 'machine',
     what: 'Docker Compose v2 is installed',
     why: 'Starting, changing or stopping a profile requires Compose.',
     fix: 'Install Docker Compose v2 with your system’s package manager, or, on Debian and Ubuntu, run `paws-top up --install`.',
@@ -63,7 +64,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.memory',
-    area: 'machine',
     what: 'there is enough memory for the profile',
     why: 'When memory runs out, the kernel kills the largest process first, which is usually a database.',
     fix: 'Free some memory, or run a smaller profile: `paws-top profile minimal --project NAME`.',
@@ -73,7 +73,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.disk',
-    area: 'machine',
     what: 'the engine’s data directory has enough free disk space',
     why: 'When the disk is full, PostgreSQL and etcd stop accepting writes, and containers cannot be started.',
     fix: 'Free some disk space, but keep the volumes and the stopped containers, which may hold data. To see what uses it, run:\ndocker system df',
@@ -89,7 +88,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.inotify',
-    area: 'machine',
     what: 'the inotify limits are high enough',
     why: 'All containers share these limits. A program that reaches them fails to start or stops noticing file changes.',
     fix: 'sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=65536',
@@ -101,7 +99,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.clock',
-    area: 'machine',
     what: 'the engine’s clock matches this machine’s clock',
     why: 'After the host sleeps, a virtual machine’s clock can lag: leases appear expired, logs are out of order, and Sentinel enters TILT mode.',
     fix: 'Restart the engine’s virtual machine (Docker Desktop: Restart; `podman machine stop && podman machine start`).',
@@ -117,7 +114,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.subnet',
-    area: 'machine',
     what: 'the stack’s subnet overlaps no other network',
     why: 'If two networks share an address, packets reach only one of them, so either the members or the other network become unreachable.',
     fix: 'Run `paws-top down --project NAME`, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and start the stack again.',
@@ -128,7 +124,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.ports',
-    area: 'machine',
     what: 'the TCP ports of stopped services are free',
     why: 'A service cannot start while another process listens on a port that it publishes.',
     fix: 'Choose another port in ./.env; `ss -ltnp` shows which process holds this one.',
@@ -148,7 +143,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.address-rules',
-    area: 'machine',
     what: 'no NAT rules remain from removed networks',
     why: 'With stale NAT rules, connections appear to come from the gateway, so clients cannot be identified and address-based access rules fail.',
     fix: 'paws-top up',
@@ -165,7 +159,6 @@ export const machineChecks: readonly DoctorCheck[] = [
   },
   {
     id: 'machine.cgroup',
-    area: 'machine',
     what: 'the CPU and memory usage of containers can be read',
     why: 'Without cgroup metrics you cannot see which container overloads the machine, and resource limits may not be enforced.',
     fix: 'Switch to cgroup v2 (kernel parameter systemd.unified_cgroup_hierarchy=1), or mount the v1 controllers cpu, cpuacct and memory.',
@@ -272,21 +265,11 @@ function findSubnetOverlaps({ networks, routes }: EngineFacts, { containers }: D
 export const journalChecks: readonly DoctorCheck[] = [
   {
     id: 'machine.unhealed',
-    area: 'machine',
     appliesWithoutEngine: true,
     what: 'every fault and temporary change is undone',
     why: 'A drill or an action ended without confirming that its changes were undone, so they may still affect the stack.',
-    fix: 'paws-top heal',
     source: 'verified by experiment',
-    find: ({ stackState }) =>
-      (stackState?.snapshot.unhealed ?? []).map(({ what, error }) =>
-        createFinding(
-          'containers.unhealed',
-          'bad',
-          null,
-          `not undone: ${sanitizeLine(what)}`,
-          error === undefined ? 'still listed in the fault journal' : `the last undo failed: ${sanitizeLine(error)}`,
-        ),
-      ),
+    lists: hasCode('containers.unhealed'),
+    severity: 'bad',
   },
 ];

@@ -14,7 +14,6 @@ import { explainOutage } from './same-problem.ts';
 export const crashLoopChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.restart-loop',
-    area: 'containers',
     what: 'no container is in a crash loop',
     why: 'The engine keeps restarting the container, but it never becomes ready, so its cluster is missing a member.',
     fix: 'Read the container’s log: paws-top logs SERVICE.',

@@ -13,7 +13,6 @@ import { isServerVerified } from '../trust/certificates.ts';
 
 export const unverifiedConnectionCheck: DoctorCheck = {
   id: 'machine.unverified-connection',
-  area: 'machine',
   appliesWithoutEngine: true,
   what: 'connections that leave this machine verify the server',
   why: 'Anyone on the network path can pose as the member, receive its password and forge its answers.',

@@ -1,18 +1,18 @@
 /**
  * Runs the doctor's checks, lists each problem once, and turns those that the project file accepts into notes.
  *
- * Findings have two origins. The checks in checks-verdict.ts pass on the verdict's findings, which are called *reasons*.
- * All other checks make their own, and one of those can be about the same problem as a reason. In the resulting entries,
- * `how` is the evidence, and `mend` is the fix.
+ * Findings have two origins. A check can list those of the verdict, which are called *reasons*. It can also make its
+ * own, and one of those can be about the same problem as a reason. In the resulting entries, `how` is the evidence, and
+ * `mend` is the fix.
  */
 
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf, idOf, kindOf } from '../model/finding.ts';
-import { findExplanation, isLoggedAbout, listContext } from '../stack/causes/explanations.ts';
+import { findExplanation, isLoggedAbout, listContext, textWithEvidence } from '../stack/causes/explanations.ts';
 import { groupByCause } from '../stack/causes/groups.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Diagnosis, DoctorCheck, DoctorEntry } from '../systems/contract/diagnosis/check.ts';
+import { areaOf, type Diagnosis, type DoctorCheck, type DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { isSameProblem } from './same-problem.ts';
 
@@ -33,9 +33,8 @@ export function evaluateChecks(
 ): Diagnosis {
   const { snapshot, report } = facts.stackState ?? {};
   const applicable = checks.filter((check) => isApplicable(check, facts));
-  const results = checks.flatMap((check) => runCheck(check, facts));
-  const fromVerdict = results.filter(isFromVerdict);
-  const fromChecks = results.filter((result) => !isFromVerdict(result) && applicable.includes(result.check));
+  const fromVerdict = listReasons(checks, facts);
+  const fromChecks = applicable.flatMap((check) => runCheck(check, facts));
 
   // The project file can accept a check by its id, or a finding of the verdict by its code.
   const isAccepted = ({ check }: Result): boolean => snapshot?.accepted?.includes(check.id) === true;
@@ -59,7 +58,9 @@ export function evaluateChecks(
     verdict: report?.verdict.level ?? null,
     findings: listByCause(problems, facts),
     notes: notes.map(toNote),
-    unread: [...facts.readFailures, ...describeUnreadNatRules(facts), ...(snapshot?.evidence?.unchecked ?? [])],
+    unread: [
+      ...new Set([...facts.readFailures, ...describeUnreadNatRules(facts), ...(snapshot?.evidence?.unchecked ?? [])]),
+    ],
   };
 }
 
@@ -69,10 +70,16 @@ function describeUnreadNatRules({ engine, stackState }: DoctorFacts): readonly s
   return isRelevant ? ['NAT rules: reading them with iptables-save requires root'] : [];
 }
 
+function listReasons(checks: readonly DoctorCheck[], { stackState }: DoctorFacts): readonly Result[] {
+  return (stackState?.report.verdict.reasons ?? []).flatMap((finding) => {
+    const check = stackState && checks.find(({ lists }) => lists?.(finding, stackState));
+    return check ? { check, finding, reasons: [finding] } : [];
+  });
+}
+
 function runCheck(check: DoctorCheck, facts: DoctorFacts): readonly Result[] {
   const report = facts.stackState?.report;
-  return check.find(facts).map((finding) => {
-    if (report?.verdict.reasons.includes(finding)) return { check, finding, reasons: [finding] };
+  return (check.find?.(facts) ?? []).map((finding) => {
     const reasons = report?.verdict.reasons.filter((reason) => isSameProblem(finding, reason, report)) ?? [];
     return { check, finding, reasons };
   });
@@ -83,7 +90,7 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
   const verdict = facts.stackState?.report.verdict.reasons ?? [];
   const remaining = new Set(problems);
   const toEntry = (result: Result): DoctorEntry =>
-    isFromVerdict(result) ? toVerdictEntry(result) : toCheckEntry(result, facts);
+    isFromVerdict(result) ? toVerdictEntry(result, facts) : toCheckEntry(result, facts);
 
   /** Removes the matching problems from `remaining`, so that each is listed once, and returns their entries. */
   function take(isWanted: (result: Result) => boolean): readonly DoctorEntry[] {
@@ -125,8 +132,9 @@ function listByCause(problems: readonly Result[], facts: DoctorFacts): readonly 
 }
 
 /** Without a stack, only the machine checks apply. If the monitor has no state, every system counts as present. */
-function isApplicable({ area, appliesWithoutEngine }: DoctorCheck, facts: DoctorFacts): boolean {
-  if (area === 'machine') return appliesWithoutEngine || !facts.isWithoutEngine;
+function isApplicable(check: DoctorCheck, facts: DoctorFacts): boolean {
+  const area = areaOf(check);
+  if (area === 'machine') return check.appliesWithoutEngine || !facts.isWithoutEngine;
   if (!hasStack(facts)) return false;
   if (area === 'containers') return facts.containers.length > 0;
   return facts.stackState === null || facts.stackState.snapshot[area] != null;
@@ -157,7 +165,7 @@ function saysMoreThanCheck(reason: Finding, { stackState }: DoctorFacts): boolea
 
 /** Builds the entry for a check's own finding. The verdict's text and fix replace the check's where they say more. */
 function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): DoctorEntry {
-  const { id, area, what, why, source } = check;
+  const { id, what, why, source } = check;
   const outage = reasons.find(({ level }) => level === 'down');
   // For a stopped container, prefer the verdict's fix, which knows whether starting the container is safe and useful.
   const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' || reason.code === 'containers.not-running');
@@ -165,7 +173,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   const { evidence = [], quotesLog } = explained ?? finding;
   // A finding that quotes the log itself needs none of the verdict's evidence.
   const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
-  const defaultFix = isCustomStack(facts) ? (check.customStackFix ?? check.fix) : check.fix;
+  const defaultFix = (isCustomStack(facts) ? check.customStackFix : undefined) ?? check.fix ?? fixOf(finding);
   // The fix comes from the first of: the verdict's explanation, its finding about a stopped container, the check.
   const fixSource = stopped?.fix === undefined ? finding : stopped;
   const { fix = defaultFix, risk } = explained === undefined ? fixSource : { ...explained, fix: fixOf(explained) };
@@ -173,7 +181,7 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   return {
     check: id,
     codes: [...new Set(reasons.map(({ code }) => code))],
-    area,
+    area: areaOf(check),
     what,
     level: finding.level === 'down' || outage !== undefined ? 'bad' : 'warning',
     subject: finding.member ?? null,
@@ -188,19 +196,20 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   };
 }
 
-function toVerdictEntry({ check, finding }: Result): DoctorEntry {
+function toVerdictEntry({ check, finding }: Result, { stackState }: DoctorFacts): DoctorEntry {
   const { code, level, member = null, text, cause, evidence = [] } = finding;
+  const knownCause = stackState && findExplanation(finding, stackState.snapshot)?.knownCause;
   return {
     check: check.id,
     codes: [code],
-    area: check.area,
+    area: areaOf(check),
     what: check.what,
-    level: level === 'down' || conditionOf(code) === 'failover-obstacle' ? 'bad' : 'warning',
+    level: level === 'down' || conditionOf(code) === 'failover-obstacle' ? 'bad' : (check.severity ?? 'warning'),
     subject: member,
-    text,
+    text: knownCause ? textWithEvidence({ ...finding, evidence: [knownCause] }) : text,
     ...(cause && { cause }),
     how: [`paws-top status: ${code}`, ...evidence, ...listContext([finding])].join('; '),
-    why: describeCode(code).meaning,
+    why: check.severity === undefined ? describeCode(code).meaning : check.why,
     mend: fixOf(finding),
     risk: finding.risk,
     source: check.source,

@@ -14,11 +14,10 @@ import { listAllContainersOn } from '../platform/listing.ts';
 import type { Platform } from '../platform/platform.ts';
 import { describeFailedInspection, isInspected, isUninspected } from '../platform/platform.ts';
 import { loadEngineDiagnostics } from '../platform/providers.ts';
-import { createReadFailureCollector } from '../systems/clients/read-failures.ts';
 import type { DoctorFacts, MachineFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { findUnverifiedConnections } from './checks-tls.ts';
-import { emptyMemberFacts, readBrokenReplicaLogs, readMemberAndLogFacts } from './facts-stack.ts';
+import { readMemberFacts } from './member-facts.ts';
 
 export type DoctorFactsDependencies = {
   /** The value of `--host`. Null means auto-detect the engine. */
@@ -29,8 +28,6 @@ export type DoctorFactsDependencies = {
   readonly connect: () => Promise<Platform>;
   /** Returns the monitor's current state, or null if it has none yet. */
   readonly stackState: () => Promise<DoctorFacts['stackState']>;
-  /** Resolves after the monitor's first poll. The doctor reads the members only then, to reuse that poll's connections. */
-  readonly firstPoll?: Promise<void> | undefined;
   /** Loads the containers' Compose file, or the shipped file if there are no containers. @throws StackError if not found */
   readonly compose: (containers: readonly ContainerDetails[], project: string | null) => Promise<ComposeProject>;
 };
@@ -39,7 +36,7 @@ export type DoctorFactsDependencies = {
 export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Promise<DoctorFacts> {
   const pendingState = dependencies.stackState().catch(ignoreError('poll the members for the doctor', null));
   const machine = readMachineFacts();
-  const emptyFacts = { ...emptyMemberFacts, engine: null, containers: [], compose: null };
+  const emptyFacts = { memberFacts: {}, engine: null, containers: [], compose: null };
 
   const buildEngineFailureFacts = async (error: unknown): Promise<DoctorFacts> => {
     const readFailures = ['the engine and its containers: no container engine is available'];
@@ -55,17 +52,8 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
   const isWithoutEngine = platform.membersFile !== undefined;
   const platformFacts = isWithoutEngine ? { isWithoutEngine } : {};
   try {
-    const [stackState, facts] = await Promise.all([pendingState, readPlatformFacts(platform, dependencies)]);
-    const logFailures = createReadFailureCollector();
-    const replicaLogs = await readBrokenReplicaLogs(
-      platform,
-      { stackState, containers: facts.containers },
-      logFailures,
-    );
-    const lastLogLines = { ...facts.lastLogLines, ...replicaLogs };
-    if (stackState === null) logFailures.add('the health of the members: they have not been polled');
-    const readFailures = [...facts.readFailures, ...logFailures.messages()];
-    return { ...facts, ...platformFacts, lastLogLines, readFailures, stackState, machine };
+    const facts = await readPlatformFacts(platform, pendingState, dependencies);
+    return { ...facts, ...platformFacts, stackState: await pendingState, machine };
   } catch (error) {
     // A `usage` error is a mistake in the project file, not an engine failure.
     if (!(error instanceof StackError) || error.kind === 'usage') throw error;
@@ -88,6 +76,7 @@ type EngineDependentFacts = Omit<DoctorFacts, 'stackState' | 'machine' | 'noEngi
 
 async function readPlatformFacts(
   platform: Platform,
+  pendingState: Promise<DoctorFacts['stackState']>,
   dependencies: DoctorFactsDependencies,
 ): Promise<EngineDependentFacts> {
   const listed = await listAllContainersOn(platform, dependencies.project ?? undefined);
@@ -101,24 +90,15 @@ async function readPlatformFacts(
     uninspectedInStack.every(({ container }) => container.name !== member.container),
   );
   const containers = all.filter(({ container }) => namesInStack.has(container.name));
-  const readStackFacts = async () => {
-    await dependencies.firstPoll;
-    return readMemberAndLogFacts({ platform, access, details: containers });
-  };
+  const readStackFacts = async () => ({
+    ...(await readMemberFacts({ platform, access, containers }, await pendingState)),
+    unverified: findUnverifiedConnections(platform, access, containers),
+    containers,
+    hasChangingAddresses: platform.hasChangingAddresses === true,
+  });
   // On a platform that the docker and podman CLIs cannot reach, there are no engine facts and no Compose file.
-  if (platform.clientEnvironment === undefined) {
-    const stackFacts = await readStackFacts();
-    const unverified = findUnverifiedConnections(platform, access, containers);
-    return {
-      ...stackFacts,
-      engine: null,
-      unverified,
-      containers,
-      compose: null,
-      lacksEngineCli: true,
-      hasChangingAddresses: platform.hasChangingAddresses === true,
-    };
-  }
+  if (platform.clientEnvironment === undefined)
+    return { ...(await readStackFacts()), engine: null, compose: null, lacksEngineCli: true };
 
   const unread = uninspectedInStack.map(({ container, failure }) => describeFailedInspection(container.name, failure));
   const projectName =
@@ -150,8 +130,6 @@ async function readPlatformFacts(
   return {
     ...stackFacts,
     engine: engineFacts.engine,
-    unverified: findUnverifiedConnections(platform, access, containers),
-    containers,
     compose: project && { file: project.file, ...(project.isShipped ? {} : { upCommand: composeUpCommand(project) }) },
     readFailures: [...unread, ...engineFacts.readFailures, ...stackFacts.readFailures],
   };

@@ -14,6 +14,15 @@ export function explainOutage(finding: Finding, { stackState }: DoctorFacts): Ch
   return { ...finding, explains: outages.filter((reason) => hasSameSubject(finding, reason, report)) };
 }
 
+/** If the engine or a given address is unreachable, the verdict reports that as a problem of the engine. */
+export const explainEngineProblems = (finding: Finding, { stackState }: DoctorFacts): CheckFinding => ({
+  ...finding,
+  explains:
+    stackState?.report.verdict.reasons.filter(
+      ({ system, code }) => system === 'engine' && code !== 'engine.nothing-to-watch',
+    ) ?? [],
+});
+
 /** Whether a finding says that a member or a service is stopped, or runs without serving. See `codesByKind`. */
 function isOutage(reason: Finding): boolean {
   const kind = kindOf(reason);
@@ -22,9 +31,6 @@ function isOutage(reason: Finding): boolean {
 
 export function isSameProblem(finding: CheckFinding, reason: Finding, report: Report): boolean {
   if (finding.explains?.includes(reason)) return true;
-  // If the engine or a given address is unreachable, the verdict reports that as a problem of the engine.
-  if (finding.code === 'machine.engine' || finding.code === 'machine.listed-member')
-    return reason.system === 'engine' && reason.code !== 'engine.nothing-to-watch';
   return hasSameCondition(finding, reason) && hasSameSubject(finding, reason, report);
 }
 
@@ -34,9 +40,8 @@ function hasSameCondition(finding: Finding, reason: Finding): boolean {
 
   // A member has several limits, and `gauge` names the one that a finding is about.
   if (finding.gauge !== undefined && finding.gauge !== reason.gauge) return false;
-  // The codes need not match here: the verdict has at most one finding per replication slot or detached replica.
+  // The codes need not match here: the verdict has at most one finding per replication slot.
   if (finding.slot !== undefined) return finding.slot === reason.slot;
-  if (kindOf(finding) === 'detached') return kindOf(reason) === 'detached';
 
   // The condition is a code without its system. A container's `unhealthy` is `member-unhealthy` in the verdict.
   const condition = conditionOf(finding.code);

@@ -18,7 +18,6 @@ import { isResponding, listRunningMembers } from '../systems/contract/diagnosis/
 import type { Gauge, InspectionContext, SystemInspection } from '../systems/contract/diagnosis/inspection.ts';
 import { systems } from '../systems/systems.ts';
 import { createExplainer } from './explain/explain.ts';
-import { findCauses } from './find-causes.ts';
 import { findRepeatedAttempts } from './judge/attempts.ts';
 import { createTrendTracker } from './judge/limits.ts';
 import { isOneClientsPassword, isUnusedLogin } from './judge/links.ts';
@@ -28,10 +27,13 @@ import { LinkInspection } from './links/links.ts';
 import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './observe/disk.ts';
 import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './observe/entry-points.ts';
 import { logWindowMs, type ReadLog } from './observe/log-source.ts';
-import { createReadCache, type LastCheck, toLastCheck } from './observe/reuse.ts';
+import { createReadCache } from './observe/reuse.ts';
 import { findMembersServingOthers } from './observe/serving-others.ts';
 import { createProxyCheck } from './observe/unknown-proxies.ts';
-import { createPrerequisiteCheck } from './prerequisites/prerequisites.ts';
+import { checkPrerequisites } from './prerequisites/prerequisites.ts';
+import { InspectionFacts, type KeptFacts } from './rules/fact-reads.ts';
+import { createKnownProblemCheck } from './rules/input.ts';
+import { findCauses, findProblems } from './rules/run.ts';
 
 /**
  * An inspection finds what polling cannot: it connects as a client, and reads disks, logs and what a failover needs.
@@ -57,10 +59,10 @@ export type InspectionOptions = {
 const engineTimeoutMs = 2_000;
 const probesOffText = 'client probes are off, so it is not checked whether new clients can log in and write';
 
-/** Loads the inspections of the systems that the stack has. */
-export async function loadInspections({ snapshot }: StackState): Promise<Inspections> {
-  const present = systemNames.filter((system) => snapshot[system]?.length);
-  const entries = present.map(async (name) => {
+/** Loads the inspections of the systems that the stack has, or of all systems. */
+export async function loadInspections(state?: StackState): Promise<Inspections> {
+  const names = systemNames.filter((system) => state === undefined || state.snapshot[system]?.length);
+  const entries = names.map(async (name) => {
     const inspection = await systems[name].inspection?.();
     return [name, inspection ?? { log: {} }] as const;
   });
@@ -79,16 +81,13 @@ class StackInspection {
   readonly #checkProxies = createProxyCheck();
   readonly #explain = createExplainer();
   readonly #addTrends = createTrendTracker();
-  readonly #checkPrerequisites: ReturnType<typeof createPrerequisiteCheck>;
+  readonly #keptFacts: KeptFacts = new Map();
   readonly #cachedDisks = createReadCache<DiskSpace>();
   readonly #cachedLogs = createReadCache<LogResult>();
-  /** Each system's last check that found nothing in the way of a failover. */
-  readonly #lastWithoutObstacle = new Map<SystemName, LastCheck>();
 
   constructor(options: InspectionOptions) {
     this.#options = options;
     this.#links = options.links ?? new LinkInspection();
-    this.#checkPrerequisites = createPrerequisiteCheck(options.now);
   }
 
   /** Runs all checks at the same time, turns their results into findings, and then looks for their explanations. */
@@ -101,6 +100,7 @@ class StackInspection {
       inspections,
       unchecked,
       clustersOf,
+      facts: new InspectionFacts({ ...input, inspections, unchecked }, this.#keptFacts, this.#options.now()),
       hasKnownProblem: createKnownProblemCheck(input.report),
     };
     const pendingCauses = findCauses(context);
@@ -161,44 +161,22 @@ class StackInspection {
   /** Probes one system's entry points, and checks its limits, its disks and whether a failover would work. */
   async #inspectSystem(system: SystemName, inspection: SystemInspection, shared: Context) {
     const members = listRunningMembers(system, shared);
-    const responding = members.filter((member) => isResponding(member, shared));
-
-    // Checking whether the replicas could take over (`checksCandidates`) is skipped if the last check found no
-    // obstacle, until that result expires or this state changes.
-    const state = JSON.stringify([
-      shared.report.verdict.reasons.map(({ code }) => code),
-      listClusterLeaders(shared.report, system),
-      responding.length,
-    ]);
-    const lastCheck = this.#lastWithoutObstacle.get(system);
-    const checksCandidates = lastCheck?.state !== state || this.#options.now() >= lastCheck.until;
-
-    // Collected separately, so that what was not checked stays listed for as long as the result is reused.
-    const unchecked = createReadFailureCollector();
-    const context = { ...shared, members: responding, checksCandidates, unchecked };
-
-    const [{ rows, gauges, findings, unmet }, disks] = await Promise.all([
-      this.#probeSystem(system, inspection, context, members, shared.unchecked),
+    const context = { ...shared, members: members.filter((member) => isResponding(member, shared)) };
+    const [{ rows, gauges, reasons }, disks] = await Promise.all([
+      this.#probeSystem(system, inspection, context, members),
       Promise.all(members.map((member) => this.#readDisk(system, inspection, context, member))),
     ]);
-
-    if (findings.length > 0) this.#lastWithoutObstacle.delete(system);
-    else if (checksCandidates)
-      this.#lastWithoutObstacle.set(system, toLastCheck(state, unchecked.messages(), this.#options.now(), lastCheck));
-
-    const reusedMessages = checksCandidates ? [] : (lastCheck?.unchecked ?? []);
-    for (const text of [...unchecked.messages(), ...reusedMessages]) shared.unchecked.add(text);
 
     return {
       rows,
       gauges: [...gauges, ...disks.filter((disk) => disk !== null)].map((gauge) => ({ ...gauge, system })),
       knownErrors: inspection.knownErrors ?? [],
-      reasons: [...unmet, ...findings],
+      reasons,
     };
   }
 
   /**
-   * Runs the system's own inspection, probes the entry points that it lists, and then checks the prerequisites.
+   * Runs the system's own inspection, probes the entry points that it lists, and then runs its rules.
    * `context.members` are those of the `running` members that respond.
    */
   async #probeSystem(
@@ -206,19 +184,20 @@ class StackInspection {
     inspection: SystemInspection,
     context: InspectionContext,
     running: readonly ExaminedMember[],
-    sharedUnchecked: Context['unchecked'],
   ): Promise<ProbeResult> {
     const { entryPoints = [], gauges = [], findings = [] } = (await inspection.inspect?.(context)) ?? {};
     const rows = await Promise.all(entryPoints.map((entry) => probeEntryPoint(system, entry, context)));
-    // The prerequisites are read after the probes, because a role's connection limit may leave no room for both.
+    // The facts are read after the probes, because a role's connection limit may leave no room for both.
     // Members on which a probe hung are left out, since this read would hang too.
     const hanging = rows.filter(({ hasTimedOut }) => hasTimedOut);
-    const unmet = await this.#checkPrerequisites(system, inspection.prerequisites ?? [], running, {
-      ...context,
-      members: context.members.filter(({ access }) => !hanging.some(({ member }) => member === access.member.name)),
-      unchecked: sharedUnchecked,
-    });
-    return { rows, gauges, findings, unmet };
+    const members = context.members.filter(
+      ({ access }) => !hanging.some(({ member }) => member === access.member.name),
+    );
+    const [unmet, problems] = await Promise.all([
+      checkPrerequisites(system, inspection.prerequisites ?? [], running, { ...context, members }, this.#options.now),
+      findProblems(system, { ...context, members }),
+    ]);
+    return { rows, gauges, reasons: [...unmet, ...problems, ...findings] };
   }
 
   async #readDisk(system: SystemName, inspection: SystemInspection, context: Context, target: ExaminedMember) {
@@ -305,39 +284,17 @@ class StackInspection {
   }
 }
 
-type Context = Omit<InspectionContext, 'members' | 'checksCandidates'> & Pick<InspectionInput, 'readLog'>;
+type Context = Omit<InspectionContext, 'members'> & Pick<InspectionInput, 'readLog'>;
 
 type ProbeResult = {
   readonly rows: Evidence['entryPoints'];
   readonly gauges: readonly Gauge[];
-  /** The obstacles to a failover. */
-  readonly findings: readonly Finding[];
-  /** The prerequisites that are not met. */
-  readonly unmet: readonly Finding[];
+  readonly reasons: readonly Finding[];
 };
 
 type LogResult = { readonly recurrences: readonly MemberRecurrence[]; readonly findings: readonly Finding[] };
 
 const isQuiet = ({ recurrences, findings }: LogResult): boolean => recurrences.length + findings.length === 0;
-
-/**
- * Returns a test for whether polling has already found a problem of a member, which is then not probed. A member that
- * answers the poll with an error is probed all the same, to show what that error means for clients.
- */
-export function createKnownProblemCheck({ verdict, clusters }: Report): Context['hasKnownProblem'] {
-  return (system, member) =>
-    verdict.reasons.some((reason) => {
-      if (reason.system !== system || reason.level === 'ok') return false;
-      if (reason.member === member) return reason.code !== `${system}.member-error`;
-
-      const cluster = clusters?.find((other) => other.system === system && other.name === reason.cluster);
-      if (cluster !== undefined && !cluster.members.some(({ name }) => name === member)) return false;
-
-      // A problem of the whole cluster counts for every member, unless the cluster is only degraded.
-      const isClusterWide = !reason.member;
-      return isClusterWide && reason.level !== 'degraded';
-    });
-}
 
 /** Whether polling finds no problem in a system or its dependencies. For Sentinel, which has no leader, Redis counts too. */
 function looksHealthy(system: SystemName, { verdict }: Report): boolean {

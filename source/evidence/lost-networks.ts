@@ -7,8 +7,9 @@ import { describeNetworkLoss } from '../model/presence.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { whereToInspect } from '../platform/engine-cli.ts';
-import type { Cause, CauseContext, CauseSearch } from '../systems/contract/diagnosis/cause-search.ts';
 import { createFinding } from '../systems/contract/diagnosis/check.ts';
+import { recentLog } from '../systems/contract/diagnosis/facts.ts';
+import { type Cause, type CauseRule, namesOf, type RuleInput } from '../systems/contract/diagnosis/rule.ts';
 import { findNetworkLoss } from '../systems/find/network-loss.ts';
 
 /** The snapshot knows more than the container's details, because discovery has also read the project's files. */
@@ -42,22 +43,21 @@ const symptoms: readonly Condition[] = [
 const retryWindowMs = 30_000;
 
 /** Finds a member that has lost only its DNS name. The verdict already reports a lost network or address. */
-export const createNetworkSearch = (system: SystemName): CauseSearch => ({
-  what: 'whether a member has lost its network',
+export const createLostNameRule = (system: SystemName): CauseRule<SystemName> => ({
+  when: 'trouble',
   explains: symptoms.map((symptom) => `${system}.${symptom}`).filter(isFindingCode),
-  async find(context) {
-    // The search applies only to an engine that the docker or podman CLI can reach.
-    if (context.platform.clientEnvironment === undefined) return [];
+  find(input) {
+    // The rule applies only to an engine that the docker or podman CLI can reach.
+    if (input.platform.clientEnvironment === undefined) return [];
 
     const causes: Cause[] = [];
-    for (const { details, access } of context.running) {
-      const loss = details === null ? null : networkLossOf(details, context.snapshot);
+    for (const { name, details, isRunning } of input.members) {
+      const loss = details === null || !isRunning ? null : networkLossOf(details, input.snapshot);
       if (details === null || loss?.kind !== 'name') continue;
 
-      const peers = await listPeersThatLog(details.container.service ?? '', context);
+      const peers = listPeersThatLog(details.container.service ?? '', input);
       if (peers.length === 0) continue;
 
-      const { name } = access.member;
       causes.push({
         code: `${system}.network-lost`,
         members: [name, ...peers],
@@ -70,16 +70,11 @@ export const createNetworkSearch = (system: SystemName): CauseSearch => ({
 });
 
 /** Lists the members with a problem that have recently logged this host name. Only they are affected by its loss. */
-async function listPeersThatLog(host: string, { running, problems, readLog }: CauseContext): Promise<string[]> {
-  const peers: string[] = [];
-  for (const { details, access } of running) {
-    const { name } = access.member;
-    if (details === null || details.container.service === host || !problems.some(({ member }) => member === name))
-      continue;
-
-    const { lines, now } = await readLog(details);
-    if (lines.some(({ at, text }) => now - at < retryWindowMs && text.split(/[^\w.-]+/).includes(host)))
-      peers.push(name);
-  }
-  return peers;
+function listPeersThatLog(host: string, { members, problems, read }: RuleInput): readonly string[] {
+  const peers = members.filter((peer) => {
+    const hasProblem = problems.some(({ member }) => member === peer.name);
+    const log = peer.isRunning && hasProblem && peer.details?.container.service !== host ? read(recentLog, peer) : null;
+    return log?.lines.some(({ at, text }) => log.now - at < retryWindowMs && text.split(/[^\w.-]+/).includes(host));
+  });
+  return namesOf(peers);
 }

@@ -16,8 +16,8 @@ import { isRecentlyStarted } from '../systems/find/start-cache.ts';
 import { mayBeExplainedByLog } from './explain/scope.ts';
 
 /** Polls before and after the inspection, because CPU and network rates need two samples. */
-export async function sampleReport(monitor: Monitor, onFirstPoll?: () => void): Promise<Report> {
-  await monitor.refresh().finally(onFirstPoll);
+export async function sampleReport(monitor: Monitor): Promise<Report> {
+  await monitor.refresh();
   // A first poll also logs in, which is slow on a busy machine, so members that have yet to answer get another chance.
   if (isUnknownForLackOfAnswers(monitor)) await monitor.refresh({ membersOnly: true });
 

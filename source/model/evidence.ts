@@ -71,7 +71,8 @@ export type Explanation = FindingId & {
   readonly diagnosis?: string;
   /** The finding of the service that the quoted error is about. */
   readonly cause?: FindingId;
-  /** Present if the quoted error is a known one. */
+  /** These are present if the quoted error is a known one. `knownCause` says what it means. */
+  readonly knownCause?: string;
   readonly fix?: string;
   readonly risk?: string;
   /** Present if it explains an exit of the member's container. */

@@ -12,14 +12,11 @@ import type { Snapshot } from '../model/snapshot.ts';
 import type { StackState } from '../model/view.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { SettingPlace } from './advice/setting-places.ts';
-import type { ExaminedMember, OpenProbe, RunningMember } from './clients/connection.ts';
-import type { ReadFailureCollector } from './clients/read-failures.ts';
+import type { OpenProbe, RunningMember } from './clients/connection.ts';
 import type { SystemOperations } from './contract/actions/operations.ts';
 import type { SystemUndo } from './contract/actions/types.ts';
 import type { Cluster, ReplicationLink } from './contract/clusters.ts';
 import type { DataRules } from './contract/data-rules.ts';
-import type { CauseSearch } from './contract/diagnosis/cause-search.ts';
-import type { DoctorCheck } from './contract/diagnosis/check.ts';
 import type { SystemInspection } from './contract/diagnosis/inspection.ts';
 import type { ClientRouteSupport } from './contract/drills/client-route.ts';
 import type { DrillSupport } from './contract/drills/drill-support.ts';
@@ -55,8 +52,6 @@ export type SystemTypes = {
   };
   /** Extra data passed to dependent systems along with the report. */
   readonly shared?: unknown;
-  /** Details of a member that only the doctor reads. */
-  readonly doctorFacts?: object;
 };
 
 /**
@@ -68,7 +63,7 @@ export type System<S extends SystemTypes = SystemTypes> = Discoverable &
   Assessable<S> &
   EventSource<S> &
   Displayable<S> &
-  Examinable<S> &
+  Examinable &
   Changeable<S>;
 
 /** What a system does in a stack. stack/components.ts derives the relations between systems from it. */
@@ -178,10 +173,9 @@ type Displayable<S extends SystemTypes> = {
 };
 
 /** The slow reads that go beyond polling. */
-type Examinable<S extends SystemTypes> = {
-  /** Checks beyond polling: client probes, limits, the preconditions of a failover, and the log. */
+type Examinable = {
+  /** Checks beyond polling: rules, client probes, limits, and the log. */
   readonly inspection?: () => Promise<SystemInspection>;
-  readonly doctor?: () => Promise<SystemDoctor<NonNullable<S['doctorFacts']>>>;
   /** Returns the ID of the session that a finding's fix says to end; null if the fix is another. */
   readonly sessionToEnd?: (finding: Finding, snapshot: Snapshot) => string | null;
   /** Loads the queries that inspect a member's client sessions. */
@@ -307,25 +301,6 @@ export type SystemRequestContext = {
   readonly stackState: StackState;
   /** Adds an entry to the drill's timeline. */
   readonly note: (source: string, text: string, at: number) => void;
-};
-
-export type SystemDoctor<Facts extends object> = {
-  readonly checks: readonly DoctorCheck[];
-  /** Searches for the causes of problems. Their results join the verdict, so `status` and the screen show them too. */
-  readonly causeSearches?: readonly CauseSearch[];
-  /** The id of the check that lists the system's findings from the verdict, unless it is `SYSTEM.inspection`. */
-  readonly verdictCheckId?: string;
-  /** Returns the replicas that do not replicate. The doctor reads their logs, for the checks to find the cause. Pure. */
-  brokenReplicas?(state: StackState | null): readonly MemberRowBase[];
-  /** Reads facts that the snapshot lacks. Returns null on failure, which it records in `readFailures`. */
-  read?(
-    member: ExaminedMember,
-    context: {
-      readonly members: readonly ExaminedMember[];
-      readonly now: number;
-      readonly readFailures: ReadFailureCollector;
-    },
-  ): Promise<Facts | null>;
 };
 
 export type EventSubscription = {

@@ -54,7 +54,7 @@ const notAdvice: Readonly<Record<string, readonly string[]>> = {
     'UPDATE pg_db_role_setting SET',
   ],
   'systems/postgres/markers.ts': ['owner to'],
-  'systems/redis/doctor/checks.ts': ['discard their data'],
+  'systems/redis/diagnosis/data.ts': ['discard their data'],
   'systems/redis/operations.ts': ['SENTINEL FAILOVER $'],
   'systems/redis/scale-down.ts': ['SENTINEL FAILOVER $'],
   'systems/redis/sentinel/actions.ts': ['SENTINEL RESET $'],

@@ -29,9 +29,9 @@ const safeValues: Readonly<Record<string, readonly string[]>> = {
     "address?.replace(':', ' ') ?? 'ADDRESS PORT'",
     'quorum',
   ],
-  'systems/patroni/doctor/checks.ts': ["flags.join(' ')"],
+  'systems/patroni/diagnosis/replication.ts': ["flags.join(' ')"],
   'systems/redis/actions/end-session.ts': ['input'],
-  'systems/redis/sentinel/checks-votes.ts': ['majority'],
+  'systems/redis/sentinel/diagnosis/votes.ts': ['majority'],
   'systems/redis/shards.ts': ['sanitizeLine(id)', 'id', 'findIp(entry.peer)', 'readOwnPort(entry.peer)'],
   'ui/connections/browser.ts': ['portNumber'],
   // Text that only mentions a command.
@@ -40,7 +40,8 @@ const safeValues: Readonly<Record<string, readonly string[]>> = {
   'platform/compose/project/advice.ts': ['alternative'],
   'platform/docker/swarm/nodes.ts': ['subcommand'],
   'systems/redis/scale-down.ts': ['to.name', 'master'],
-  'systems/redis/sentinel/checks.ts': ['member', 'host', 'setting'],
+  'systems/redis/sentinel/diagnosis/host-names.ts': ['name', 'hostOfAddress(named.address)'],
+  'systems/redis/diagnosis/data.ts': ['setting'],
   'systems/redis/sentinel/peers.ts': ['twins[0]?.status?.myId', 'formatList([...addresses])'],
 };
 

@@ -6,8 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { loadAndLatencyReaders, loadMultiplier } from '../../source/base/timeout-multiplier.ts';
 import type { ExaminedMember } from '../../source/systems/clients/connection.ts';
-import { createReadFailureCollector, doctorQueryTimeoutMs } from '../../source/systems/clients/read-failures.ts';
-import { examinePatroniMember } from '../../source/systems/patroni/doctor/examine.ts';
+import { dynamicConfig } from '../../source/systems/patroni/diagnosis/facts.ts';
 
 test('on an overloaded machine, the doctor waits longer for Patroni, as status does', async () => {
   const spy = vi.spyOn(loadAndLatencyReaders, 'runnableProcesses').mockReturnValue(30 * availableParallelism());
@@ -15,7 +14,7 @@ test('on an overloaded machine, the doctor waits longer for Patroni, as status d
   await expect.poll(loadMultiplier).toBe(5);
 
   const server = createServer(async (_, response) => {
-    await sleep(doctorQueryTimeoutMs + 200);
+    await sleep(2_200); // longer than the request's timeout on an idle machine
     response.end(JSON.stringify({ state: 'running', role: 'primary', patroni: { version: '4.0.0' }, ttl: 30 }));
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void server.close());
@@ -24,6 +23,5 @@ test('on an overloaded machine, the doctor waits longer for Patroni, as status d
   const endpoint = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
   const access = { member: { name: 'pg1' }, endpoint, tls: false, postgres: null };
   const member = { access, details: null } as unknown as ExaminedMember;
-  const facts = await examinePatroniMember(member, false, createReadFailureCollector());
-  expect(facts?.config).toMatchObject({ ttl: 30 });
+  expect(await dynamicConfig.read(member, {} as never)).toMatchObject({ ttl: 30 });
 });

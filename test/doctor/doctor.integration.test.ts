@@ -92,8 +92,8 @@ test('problems too destructive for the included stack are found on a misconfigur
     expect(['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found)).toEqual([
       [expect.stringMatching(`^${misconfigured}-loop-1: .* cannot resolve`)],
       expect.arrayContaining([
-        expect.stringMatching(/^sentinel1: .* open .* redis3$/),
-        expect.stringMatching(/^sentinel2: .* accepts host names/),
+        expect.stringMatching(/^sentinel1: .* look up host names/),
+        expect.stringMatching(/^sentinel2: .* look up host names/),
       ]),
       [expect.stringMatching(/^patroni1: .*module cdiff/)],
     ]);

@@ -1,11 +1,23 @@
 import type { SystemName } from '../../source/base/topology.ts';
 import { createReason } from '../../source/model/member-reasons.ts';
-import { assessSnapshot } from '../../source/stack/assess.ts';
+import { toFactKey } from '../../source/systems/contract/diagnosis/facts.ts';
+import { postgresFacts } from '../../source/systems/postgres/diagnosis/facts.ts';
+import { redisInfo } from '../../source/systems/redis/diagnosis/facts.ts';
 import { primary, snapshotOf, standby } from '../systems/postgres/servers.ts';
-import { recordedMember, recordedStatusOf } from './healthy.ts';
-import { type DoctorCase, doctorCase } from './stack-cases.ts';
+import { recordedFact, recordedStatusOf, setFact } from './healthy.ts';
+import { type DoctorCase, doctorCase, quoteLog } from './stack-cases.ts';
 
 const inspected: readonly SystemName[] = ['etcd', 'sentinel', 'haproxy', 'pgbouncer', 'postgres'];
+
+const lostSlot = { name: 'old', active: false, walStatus: 'lost', heldBytes: null, since: null };
+
+/** Adds a server that is known by its address, and differs from a recorded one by `change`. */
+const withServer = (change: object) => (facts: Parameters<typeof recordedFact>[0]) => {
+  const postgres = snapshotOf(primary('db1')).postgres?.map((server) => ({ ...server, container: '' }));
+  Object.assign(facts.stackState?.snapshot ?? {}, { postgres });
+  const key = toFactKey(postgresFacts, { system: 'postgres', name: 'db1' });
+  facts.memberFacts[key] = { ...recordedFact(facts, postgresFacts, 'patroni1'), ...change };
+};
 
 /** Doctor test cases for what an inspection or a comparison finds. */
 export const evidenceCases: readonly DoctorCase[] = [
@@ -48,24 +60,19 @@ export const evidenceCases: readonly DoctorCase[] = [
     },
   ),
   doctorCase('postgres.stream', 'the WAL is gone', ['bad', 'db2', /already removed/], (facts) => {
-    Object.assign(facts.stackState?.snapshot ?? {}, { postgres: [] });
-    const { postgres } = assessSnapshot(snapshotOf(primary('db1'), standby('db2', 'db1', { isStreaming: false })));
-    Object.assign(facts.stackState?.report ?? {}, { postgres });
-    facts.lastLogLines['paws-db2-1'] = [
-      'ERROR:  requested WAL segment 000000010000000000000003 has already been removed',
-    ];
-  }),
-  doctorCase('postgres.slots', 'a slot has lost its WAL', ['bad', 'db1', /slot old /], (facts) => {
-    Object.assign(facts.stackState?.snapshot ?? {}, { postgres: [] });
-    const slots = [{ name: 'old', active: false, walStatus: 'lost', heldBytes: null, since: null }];
-    Object.assign(facts, { postgres: [{ member: 'db1', postgres: { ...facts.patroni[0]?.postgres, slots } }] });
-  }),
-  doctorCase('postgres.archive', 'archiving fails', ['bad', 'db1', /archive/], (facts) => {
-    Object.assign(facts.stackState?.snapshot ?? {}, { postgres: [] });
-    Object.assign(facts, {
-      postgres: [{ member: 'db1', postgres: { ...facts.patroni[0]?.postgres, archiveFailing: true } }],
+    Object.assign(facts.stackState ?? {}, {
+      snapshot: snapshotOf(primary('db1'), standby('db2', 'db1', { isStreaming: false })),
     });
+    const line = 'ERROR:  requested WAL segment 000000010000000000000003 has already been removed';
+    quoteLog(facts, { code: 'postgres.not-streaming', system: 'postgres', member: 'db2' }, line);
   }),
+  doctorCase(
+    'postgres.slots',
+    'a slot has lost its WAL',
+    ['bad', 'db1', /slot old /],
+    withServer({ slots: [lostSlot] }),
+  ),
+  doctorCase('postgres.archive', 'archiving fails', ['bad', 'db1', /archive/], withServer({ archiveFailing: true })),
   doctorCase('patroni.logical-slots', 'only the leader has a slot', ['warning', null, /slot cdc /], (facts) => {
     const leader = facts.stackState?.snapshot.patroni?.find(
       ({ name }) => name === facts.stackState?.report.patroni?.leader,
@@ -80,10 +87,10 @@ export const evidenceCases: readonly DoctorCase[] = [
       (facts) => {
         for (const name of ['redis1', 'redis2', 'redis3']) {
           recordedStatusOf(facts, 'redis', name).role = name === 'redis1' ? 'master' : 'slave';
-          recordedMember(facts.redis, name).history =
-            name === 'redis1'
-              ? { uptimeMs: 20_000, keysLoaded: 0, refusedPartialSyncs: 2, hasStartedEmpty: copiedKeys > 0 }
-              : { uptimeMs: 600_000, keysLoaded: copiedKeys, refusedPartialSyncs: 0 };
+          const master = { uptime_in_seconds: '20', rdb_last_load_keys_loaded: '0', sync_partial_err: '2' };
+          const replica = { uptime_in_seconds: '600', rdb_last_load_keys_loaded: String(copiedKeys) };
+          const fork = { second_repl_offset: copiedKeys > 0 ? '-1' : '7' };
+          setFact(facts, redisInfo, name, name === 'redis1' ? { ...master, ...fork } : replica);
         }
       },
     ),

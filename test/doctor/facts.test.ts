@@ -6,7 +6,7 @@ import type { ContainerDetails } from '../../source/platform/container.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
 import { readCrashedContainerLogs } from '../../source/systems/advice/facts-logs.ts';
 import { createReadFailureCollector } from '../../source/systems/clients/read-failures.ts';
-import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
+import { parseEtcdMetrics } from '../../source/systems/etcd/diagnosis/facts.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 
@@ -26,6 +26,7 @@ test('etcd metrics yield the leader changes, uptime and p99 fsync latency', () =
   expect(
     parseEtcdMetrics(metrics({ '0.016': 980, '0.032': 989, '0.064': 990, '0.128': 1000, '+Inf': 1000 }), now),
   ).toEqual({
+    quotaBytes: null,
     leaderChanges: 3,
     uptimeMs: 90_000,
     fsyncP99Ms: 64,
@@ -35,7 +36,7 @@ test('etcd metrics yield the leader changes, uptime and p99 fsync latency', () =
 test('p99 fsync latency is unknown with too few samples, and unbounded beyond the last bucket', () => {
   expect(parseEtcdMetrics(metrics({ '8.192': 0, '+Inf': 99 }), now).fsyncP99Ms).toBeNull();
   expect(parseEtcdMetrics(metrics({ '8.192': 90, '+Inf': 100 }), now).fsyncP99Ms).toBe(Number.MAX_SAFE_INTEGER);
-  const nothing = { leaderChanges: null, uptimeMs: null, fsyncP99Ms: null };
+  const nothing = { quotaBytes: null, leaderChanges: null, uptimeMs: null, fsyncP99Ms: null };
   expect(parseEtcdMetrics('', now)).toEqual(nothing);
 });
 

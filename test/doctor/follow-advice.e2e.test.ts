@@ -122,7 +122,7 @@ test('a changed replication password is reported as the reason that replicas do 
   undoAfterTest(() => runInClient('psql', leader, fixCommand));
   await sql(leader, `alter role replicator password 'by-hand'`);
   await sql(leader, 'select pg_terminate_backend(pid) from pg_stat_replication');
-  const refused = /password .* replicator$/;
+  const refused = /the leader rejects the password of user replicator\b/;
   await runInClient('psql', leader, fixCommandOf(await waitForFinding('patroni.stream', refused)));
   await waitUntilHealthy();
 });

@@ -56,7 +56,9 @@ afterAll(async () => {
 
 test('the doctor explains a restart loop, reports no false drift, and does not mention the included stack’s files', async () => {
   const { diagnosis } = await examineUntil(project, ({ diagnosis: { unread, findings }, found }) => {
-    expect(unread.filter((what) => !/^(Settings of|the disk of|recurring errors in)/.test(what))).toEqual([]);
+    expect(
+      unread.filter((what) => !/^(the (?:settings|limits) of|the disk of|recurring errors in)/.test(what)),
+    ).toEqual([]);
     expect(found('containers.restart-loop')).not.toEqual([]);
     // The servers may still be starting, or answer late on a busy machine.
     expect(findings.filter(({ area }) => area === 'redis')).toEqual([]);

@@ -4,7 +4,6 @@ import { stackChecks } from '../../source/doctor/checks.ts';
 import type { Finding } from '../../source/model/finding.ts';
 import { createObstacle, createReason } from '../../source/model/member-reasons.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { createHostNamesNote } from '../../source/systems/redis/sentinel/host-names.ts';
 import type { SentinelMaster } from '../../source/systems/redis/sentinel/types.ts';
 import * as h from '../helpers/snapshots.ts';
 
@@ -47,7 +46,7 @@ const lowerTolerance: Readonly<Record<string, h.Modifier>> = {
   ),
   'redis.requirepass': inspected(createObstacle('redis', 'redis2', 'would reject a client', 'Set the password.')),
   'sentinel.auth-pass': onSentinels({ sdown: true, replicas: [] }),
-  'sentinel.host-names': inspected(createHostNamesNote('sentinel1')),
+  'sentinel.host-names': inspected(createReason('sentinel.host-names', 'ok', 'sentinel1', 'a failover may stall')),
   'sentinel.quorum': onSentinels({ quorum: 4 }),
   'sentinel.stale': onSentinels({ sentinels: gonePeers }),
   'sentinel.tilt': onAll('sentinel', (name) => h.withMemberStatus('sentinel', name, () => ({ tilt: true }))),

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { emptyMemberFacts } from '../../source/doctor/facts-stack.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
@@ -60,7 +59,7 @@ export const healthyMachine: DoctorFacts = {
   engine,
   containers,
   compose: { file },
-  ...emptyMemberFacts,
+  memberFacts: {},
   lastLogLines: {},
   readFailures: [],
 };

@@ -4,7 +4,7 @@
  * `node test/doctor/record.ts PROJECT > test/fixtures/doctor/healthy.json`
  */
 
-import { readMemberAndLogFacts } from '../../source/doctor/facts-stack.ts';
+import { readMemberFacts } from '../../source/doctor/member-facts.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { connectPlatform } from '../../source/platform/connect.ts';
@@ -31,17 +31,17 @@ const engine = await connect();
 const all = await engine.list();
 const { access, topology } = await runStackDiscovery(engine, all, { project });
 const details = all.filter(({ container }) => topology.containers.some(({ name }) => name === container.name));
-const facts = await readMemberAndLogFacts({ platform: engine, access, details });
+const stackState = { snapshot: view.snapshot, report: view.report };
+const facts = await readMemberFacts({ platform: engine, access, containers: details }, stackState);
 engine.close();
 
 /** Removes a container's arguments, environment and labels, which may contain secrets. */
 const redact = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {}, origin: {} });
-const stackState = { snapshot: view.snapshot, report: view.report };
 const text = JSON.stringify(
   { stackState, machine: null, engine: null, compose: null, containers: details.map(redact), ...facts },
   null,
   1,
-);
+).replaceAll(/#[0-9a-f]{64}/g, '#hidden'); // the hashes of passwords
 const secrets = details.flatMap(({ env }) =>
   Object.entries(env).flatMap(([name, value]) => (/PASS/.test(name) ? [value] : [])),
 );

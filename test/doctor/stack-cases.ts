@@ -1,8 +1,19 @@
+import { inspections } from '../../source/doctor/member-facts.ts';
+import { findKnownFix } from '../../source/evidence/advise/known-fix.ts';
+import type { Finding } from '../../source/model/finding.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
-import { alteredFacts, recordedMember, recordedStatusOf } from './healthy.ts';
+import { dataDevice, etcdMetrics } from '../../source/systems/etcd/diagnosis/facts.ts';
+import { dynamicConfig, patronictlError, pendingChanges } from '../../source/systems/patroni/diagnosis/facts.ts';
+import { postgresFacts } from '../../source/systems/postgres/diagnosis/facts.ts';
+import { redisSettings } from '../../source/systems/redis/diagnosis/facts.ts';
+import { hasContainersPassword } from '../../source/systems/redis/diagnosis/logins.ts';
+import { sentinelFile, sentinelSettings } from '../../source/systems/redis/sentinel/diagnosis/facts.ts';
+import { downTimes } from '../../source/systems/redis/sentinel/diagnosis/peers.ts';
+import type { SentinelMaster } from '../../source/systems/redis/sentinel/types.ts';
+import { alteredFacts, healthyFacts, recordedFact, recordedStatusOf, setFact } from './healthy.ts';
 
 type DraftFacts = Parameters<Parameters<typeof alteredFacts>[0]>[0];
 
@@ -21,39 +32,48 @@ export const doctorCase = (
   change: Parameters<typeof alteredFacts>[0],
 ): DoctorCase => ({ id, when, facts: alteredFacts(change), expected: [{ level, subject, text }] });
 
-const leader = (facts: DraftFacts) => {
-  const found = facts.patroni.find(({ postgres }) => postgres?.inRecovery === false);
-  if (!found?.postgres) throw new Error('no leader was recorded');
-  return { ...found, postgres: found.postgres };
-};
-const leaderName = (): string => {
-  let name = '';
-  alteredFacts((facts) => {
-    name = leader(facts).member;
-  });
-  return name;
-};
-const primary = leaderName();
+const primary = healthyFacts().stackState?.report.patroni?.leader ?? '';
+const leader = (facts: DraftFacts) => ({ postgres: recordedFact(facts, postgresFacts, primary) });
+const namesIn = (system: string) => [1, 2, 3].map((number) => `${system}${number}`);
 const replicas = ['patroni1', 'patroni2', 'patroni3'].filter((name) => name !== primary);
 const [replica = '', other = ''] = replicas;
 
-const changePatroniConfig = (facts: DraftFacts, change: Record<string, unknown>) => {
-  for (const member of facts.patroni) Object.assign(member.config ?? {}, change);
+const changePatroniSettings = (facts: DraftFacts, change: object) => {
+  for (const name of namesIn('patroni')) Object.assign(recordedStatusOf(facts, 'patroni', name).settings ?? {}, change);
 };
-const changeMonitors = (facts: DraftFacts, change: Record<string, unknown>) => {
-  for (const { monitors } of facts.sentinel) for (const each of monitors) Object.assign(each, change);
+export const changeMonitors = (facts: DraftFacts, change: Partial<SentinelMaster>, names = namesIn('sentinel')) => {
+  for (const name of names)
+    for (const master of recordedStatusOf(facts, 'sentinel', name).masters as object[]) Object.assign(master, change);
 };
-const quorumOf = (name: string, quorum: number) => (facts: DraftFacts) => {
-  for (const each of recordedMember(facts.sentinel, name).monitors) each.quorum = quorum;
+/** The peers of a Sentinel that counts this many voters. They are outside the stack's network, so they may exist. */
+const withVoters = (count: number) => ({
+  sentinels: Array.from({ length: count - 1 }, (_, index) => ({
+    address: `10.9.9.${index}:26379`,
+    flags: [],
+    sdown: false,
+  })),
+});
+const mountsOf = (facts: DraftFacts, service: string) =>
+  facts.containers.find(({ container }) => container.service === service)?.mounts ?? [];
+
+const addEtcdMember = (learner: boolean) => (facts: DraftFacts) => {
+  const added = { memberId: 'f00', name: 'etcd4', clientUrls: [], peerUrls: [], learner };
+  for (const name of namesIn('etcd')) (recordedStatusOf(facts, 'etcd', name).roster as object[]).push(added);
 };
 
-const extraEtcdMember = { memberId: 'f00', name: 'etcd4', clientUrls: [], peerUrls: [] };
-
-const breakReplicaLink = (facts: DraftFacts, lines: string[]) => {
-  const row = facts.stackState?.report.redis?.members.find(({ name }) => name === 'redis2');
-  Object.assign(row ?? {}, { role: 'slave', link: 'down' });
-  facts.lastLogLines[row?.container ?? ''] = lines;
-};
+/** Adds what an inspection makes of the line that it quotes for a finding. */
+export function quoteLog(
+  facts: DraftFacts,
+  { code, system, member = '' }: Pick<Finding, 'code' | 'system' | 'member'>,
+  line: string,
+) {
+  const { snapshot, report } = facts.stackState ?? {};
+  const source = { system, details: { container: { name: `paws-${member}-1` } } };
+  const advice = findKnownFix(line, source as never, { inspections, report } as never);
+  const explanations = [{ code, member, quote: `${member} logs: ${line}`, ...advice }];
+  Object.assign(snapshot ?? {}, { evidence: { explanations, reasons: [] } });
+  recomputeReport(facts);
+}
 
 const unusedSlot = (name: string) => ({
   name,
@@ -65,21 +85,11 @@ const unusedSlot = (name: string) => ({
   plugin: null,
 });
 
-/** A replica whose link has since recovered, on a machine that is too busy to answer. */
-export const recoveredSlowReplica = alteredFacts((facts) => {
-  breakReplicaLink(facts, [
-    '7:S # Error condition on socket for SYNC: Connection refused',
-    '7:S * MASTER <-> REPLICA sync: Finished with success',
-  ]);
-  const row = facts.stackState?.report.redis?.members.find(({ name }) => name === 'redis2');
-  Object.assign(row ?? {}, { reading: 'failed' });
-});
-
 /** Recomputes the report after a member's status has been changed. */
-const recomputeReport = (facts: DraftFacts) => {
+export function recomputeReport(facts: DraftFacts) {
   if (facts.stackState !== null)
     Object.assign(facts.stackState, { report: assessSnapshot(facts.stackState.snapshot as Snapshot) });
-};
+}
 
 const detachOnTimeline = (name: string, timeline: number) => (facts: DraftFacts) => {
   Object.assign(recordedStatusOf(facts, 'patroni', name), { timeline, replicationState: 'in archive recovery' });
@@ -91,6 +101,7 @@ export const stackCases: readonly DoctorCase[] = [
     Object.assign(facts.stackState?.snapshot ?? {}, {
       unhealed: [{ what: 'partition: redis1', since: 0, error: 'no iptables' }],
     });
+    recomputeReport(facts);
   }),
   doctorCase('containers.kubernetes', 'a pod is Pending', ['warning', null, /db-0 is Pending/], (facts) => {
     const problems = [{ code: 'containers.pending', level: 'degraded', text: 'db-0 is Pending' }];
@@ -123,13 +134,14 @@ export const stackCases: readonly DoctorCase[] = [
     'etcd.slow-disk',
     'all members share a slow disk',
     ['warning', null, /etcd1 .*512 ms.* etcd2 .* etcd3 .*; etcd1, etcd2 and etcd3 share/],
-    ({ etcd }) => {
-      for (const member of etcd) member.fsyncP99Ms = 512;
+    (facts) => {
+      for (const name of namesIn('etcd')) recordedFact(facts, etcdMetrics, name).fsyncP99Ms = 512;
     },
   ),
-  doctorCase('etcd.slow-disk', 'one member has a slow disk', ['warning', null, /on etcd2 \(over 8 s\)$/], ({ etcd }) =>
-    Object.assign(recordedMember(etcd, 'etcd2'), { fsyncP99Ms: Number.MAX_SAFE_INTEGER, device: '65040' }),
-  ),
+  doctorCase('etcd.slow-disk', 'one member has a slow disk', ['warning', null, /on etcd2 \(over 8 s\)$/], (facts) => {
+    recordedFact(facts, etcdMetrics, 'etcd2').fsyncP99Ms = Number.MAX_SAFE_INTEGER;
+    setFact(facts, dataDevice, 'etcd2', '65040');
+  }),
   doctorCase('etcd.space', 'over 80 % of the quota is used', ['warning', 'etcd3', /210M of 256M/], (facts) => {
     const limits = [
       {
@@ -144,7 +156,7 @@ export const stackCases: readonly DoctorCase[] = [
     ];
     Object.assign(facts.stackState?.snapshot ?? {}, { evidence: { limits } });
   }),
-  doctorCase('etcd.space', 'the NOSPACE alarm is raised', ['bad', null, /^etcd1 .*NOSPACE/], (facts) => {
+  doctorCase('etcd.space', 'the NOSPACE alarm is raised', ['bad', 'etcd1', /^etcd1 .*NOSPACE/], (facts) => {
     const { memberId } = recordedStatusOf(facts, 'etcd', 'etcd1');
     for (const name of ['etcd1', 'etcd2'])
       recordedStatusOf(facts, 'etcd', name).alarms = [{ memberId, alarm: 'NOSPACE' }];
@@ -155,40 +167,35 @@ export const stackCases: readonly DoctorCase[] = [
     'a member has a different cluster ID',
     ['bad', null, /2 separate clusters: one with etcd1 and etcd2, one with etcd3$/],
     (facts) => {
-      for (const name of ['etcd1', 'etcd2', 'etcd3']) {
-        const status = recordedStatusOf(facts, 'etcd', name);
-        Object.assign(status, { clusterId: name === 'etcd3' ? 'beef' : 'a1', roster: status.memberList });
-      }
-      if (facts.stackState)
-        Object.assign(facts.stackState, { report: assessSnapshot(facts.stackState.snapshot as Snapshot) });
+      for (const name of namesIn('etcd'))
+        recordedStatusOf(facts, 'etcd', name).clusterId = name === 'etcd3' ? 'beef' : 'a1';
+      recomputeReport(facts);
     },
   ),
   doctorCase(
     'etcd.term-churn',
     'many leader changes in the first hour',
     ['warning', null, /^etcd1 .* 12 .* 5m$/],
-    ({ etcd }) => Object.assign(recordedMember(etcd, 'etcd1'), { leaderChanges: 12, uptimeMs: 300_000 }),
+    (facts) => Object.assign(recordedFact(facts, etcdMetrics, 'etcd1'), { leaderChanges: 12, uptimeMs: 300_000 }),
+  ),
+  doctorCase('etcd.term-churn', 'many leader changes over a day', ['warning', null, /^etcd2 .* 400 .* 1d$/], (facts) =>
+    Object.assign(recordedFact(facts, etcdMetrics, 'etcd2'), { leaderChanges: 400, uptimeMs: 86_400_000 }),
   ),
   doctorCase(
-    'etcd.term-churn',
-    'many leader changes over a day',
-    ['warning', null, /^etcd2 .* 400 .* 1d$/],
-    ({ etcd }) => Object.assign(recordedMember(etcd, 'etcd2'), { leaderChanges: 400, uptimeMs: 86_400_000 }),
+    'etcd.even-voters',
+    'there are four voters',
+    ['warning', null, /\b4\b.*\b1\b.*\b3\b/],
+    addEtcdMember(false),
   ),
-  doctorCase('etcd.even-voters', 'there are four voters', ['warning', null, /\b4\b.*\b1\b.*\b3\b/], (facts) => {
-    for (const { memberList } of facts.etcd) memberList?.push({ ...extraEtcdMember, learner: false });
-  }),
-  doctorCase('etcd.learner', 'a learner was never promoted', ['warning', 'etcd4', /learner/], (facts) => {
-    for (const { memberList } of facts.etcd) memberList?.push({ ...extraEtcdMember, learner: true });
-  }),
+  doctorCase('etcd.learner', 'a learner was never promoted', ['warning', 'etcd4', /learner/], addEtcdMember(true)),
   doctorCase(
     'patroni.ttl-rule',
     'retry_timeout is too long',
     ['bad', null, /ttl .*20 s.*loop_wait 2 s .*retry_timeout 10 s .*22 s$/],
-    (facts) => changePatroniConfig(facts, { retry_timeout: 10 }),
+    (facts) => changePatroniSettings(facts, { retryTimeoutMs: 10_000 }),
   ),
   doctorCase('patroni.async', 'synchronous mode is off', ['warning', null, /1\.0M of WAL .* 20 s/], (facts) =>
-    changePatroniConfig(facts, { synchronous_mode: false }),
+    changePatroniSettings(facts, { synchronousMode: 'off' }),
   ),
   doctorCase(
     'patroni.synchronous-commit',
@@ -202,36 +209,36 @@ export const stackCases: readonly DoctorCase[] = [
     'patroni.rewind',
     'a member does not use pg_rewind',
     ['warning', null, /pg_rewind .* patroni\d$/],
-    ({ patroni }) => Object.assign(recordedMember(patroni, replica), { usesRewind: false }),
+    (facts) => setFact(facts, dynamicConfig, replica, { postgresql: { use_pg_rewind: false } }),
   ),
   doctorCase(
     'patroni.rewind',
     'the prerequisites of pg_rewind are off',
     ['bad', replica, /checksums .*wal_log_hints/],
-    ({ patroni }) =>
-      Object.assign(recordedMember(patroni, replica).postgres ?? {}, { dataChecksums: false, walLogHints: false }),
+    (facts) => Object.assign(recordedFact(facts, postgresFacts, replica), { dataChecksums: false, walLogHints: false }),
   ),
-  doctorCase('patroni.checksums', 'checksums are off', ['warning', replica, /checksums/], ({ patroni }) =>
-    Object.assign(recordedMember(patroni, replica).postgres ?? {}, { dataChecksums: false }),
+  doctorCase('patroni.checksums', 'checksums are off', ['warning', replica, /checksums/], (facts) =>
+    Object.assign(recordedFact(facts, postgresFacts, replica), { dataChecksums: false }),
   ),
   doctorCase(
     'patroni.pending-restart',
     'the changed setting is known',
     ['warning', replica, /: max_connections 50 → 60$/],
-    ({ patroni }) => {
-      recordedMember(patroni, replica).pendingRestart = { max_connections: { old: '50', new: '60' } };
+    (facts) => {
+      recordedStatusOf(facts, 'patroni', replica).pendingRestart = true;
+      setFact(facts, pendingChanges, replica, ['max_connections 50 → 60']);
     },
   ),
   doctorCase(
     'patroni.pending-restart',
     'Patroni 3 does not name the setting',
     ['warning', replica, /^[^:]*restart[^:]*$/],
-    ({ patroni }) => {
-      recordedMember(patroni, replica).pendingRestart = {};
+    (facts) => {
+      recordedStatusOf(facts, 'patroni', replica).pendingRestart = true;
     },
   ),
   doctorCase('patroni.paused', 'the configuration sets pause', ['bad', null, /maintenance mode/], (facts) => {
-    for (const { member } of facts.patroni)
+    for (const member of namesIn('patroni'))
       Object.assign(recordedStatusOf(facts, 'patroni', member).cluster ?? {}, { paused: true });
     recomputeReport(facts);
   }),
@@ -245,40 +252,31 @@ export const stackCases: readonly DoctorCase[] = [
     ['bad', null, /^no replica.* patroni\d and patroni\d$/],
     (facts) => {
       for (const name of replicas) recordedStatusOf(facts, 'patroni', name).tags = { nofailover: true };
+      recomputeReport(facts);
     },
   ),
   doctorCase(
     'patroni.patronictl',
     'a Python module is missing',
     ['warning', 'patroni1', /Python module cdiff/],
-    ({ patroni }) => {
-      recordedMember(patroni, 'patroni1').patronictl = {
-        works: false,
-        lastOutputLine: "ModuleNotFoundError: No module named 'cdiff'",
-      };
-    },
+    (facts) => setFact(facts, patronictlError, 'patroni1', "ModuleNotFoundError: No module named 'cdiff'"),
   ),
   doctorCase(
     'patroni.patronictl',
     'the executable is missing',
     ['warning', 'patroni1', /executable file not found$/],
-    ({ patroni }) => {
-      recordedMember(patroni, 'patroni1').patronictl = {
-        works: false,
-        lastOutputLine: 'exec: "patronictl": executable file not found',
-      };
-    },
+    (facts) => setFact(facts, patronictlError, 'patroni1', 'exec: "patronictl": executable file not found'),
   ),
   doctorCase(
     'patroni.timeline',
     'a replica is ahead of the leader',
-    ['bad', replica, new RegExp(`timeline 99 \\(state: \\w+\\).* ${primary} .* \\d+$`)],
+    ['bad', replica, /timeline 99, but the leader is on \d+/],
     detachOnTimeline(replica, 99),
   ),
   doctorCase(
     'patroni.timeline',
     'a replica is behind the leader',
-    ['bad', other, /timeline 0 /],
+    ['bad', other, /timeline 0, /],
     detachOnTimeline(other, 0),
   ),
   doctorCase(
@@ -305,30 +303,28 @@ export const stackCases: readonly DoctorCase[] = [
   doctorCase('patroni.archive', 'archiving fails', ['bad', primary, /archive/], (facts) => {
     leader(facts).postgres.archiveFailing = true;
   }),
-  doctorCase('redis.masterauth', 'masterauth is missing', ['bad', 'redis1', /masterauth/], ({ redis }) =>
-    Object.assign(recordedMember(redis, 'redis1'), { masterauthSet: false }),
+  doctorCase('redis.masterauth', 'masterauth is missing', ['bad', 'redis1', /masterauth/], (facts) =>
+    Object.assign(recordedFact(facts, redisSettings, 'redis1'), { masterauth: '' }),
   ),
-  doctorCase('redis.requirepass', 'one node has no password', ['bad', null, /\bredis2\b/], ({ redis }) =>
-    Object.assign(recordedMember(redis, 'redis2'), { requirepassSet: false }),
+  doctorCase('redis.requirepass', 'one node has no password', ['bad', null, /\bredis2\b/], (facts) =>
+    Object.assign(recordedFact(facts, redisSettings, 'redis2'), { requirepass: '' }),
   ),
-  doctorCase('redis.persistence', 'persistence is off', ['bad', 'redis1', /appendonly .*save/], ({ redis }) =>
-    Object.assign(recordedMember(redis, 'redis1').config, { appendonly: 'no', save: '' }),
+  doctorCase('redis.persistence', 'persistence is off', ['bad', 'redis1', /appendonly .*save/], (facts) =>
+    Object.assign(recordedFact(facts, redisSettings, 'redis1'), { appendonly: 'no', save: '' }),
   ),
-  doctorCase(
-    'redis.replica-writable',
-    'replica-read-only is off',
-    ['warning', 'redis3', /accepts writes/],
-    ({ redis }) => Object.assign(recordedMember(redis, 'redis3').config, { 'replica-read-only': 'no' }),
+  doctorCase('redis.replica-writable', 'replica-read-only is off', ['warning', 'redis3', /accepts writes/], (facts) =>
+    Object.assign(recordedFact(facts, redisSettings, 'redis3'), { 'replica-read-only': 'no' }),
   ),
   doctorCase(
     'redis.no-candidate',
     'every replica has priority 0',
     ['bad', null, /replica-priority .*0 .*redis\d and redis\d$/],
     (facts) => {
-      for (const { member } of facts.redis) {
+      for (const member of namesIn('redis')) {
         const status = recordedStatusOf(facts, 'redis', member);
         if (status.role === 'slave') status.neverMaster = true;
       }
+      recomputeReport(facts);
     },
   ),
   doctorCase(
@@ -338,16 +334,16 @@ export const stackCases: readonly DoctorCase[] = [
     (facts) => {
       const row = facts.stackState?.snapshot.redis?.find(({ name }) => name === 'redis2');
       Object.assign(row?.reading ?? {}, { problem: { kind: 'unauthorized', message: 'WRONGPASS invalid' } });
+      setFact(facts, hasContainersPassword, 'redis2', true);
       Object.assign(recordedStatusOf(facts, 'redis', 'redis2'), { role: 'master' });
       Object.assign(facts.stackState?.report.redis ?? {}, { master: 'redis3' });
     },
   ),
-  doctorCase('redis.link', 'the master rejects the password', ['bad', 'redis2', /\(masterauth\)$/], (facts) =>
-    breakReplicaLink(facts, [
-      '1:S 22 Dec 2026 05:00:00.000 * MASTER <-> REPLICA sync started',
-      '1:S 22 Dec 2026 05:00:00.001 # Unable to AUTH to MASTER: -WRONGPASS invalid username-password pair or user is disabled.',
-    ]),
-  ),
+  doctorCase('redis.link', 'the master rejects the password', ['bad', 'redis2', /\(masterauth\)/], (facts) => {
+    recordedStatusOf(facts, 'redis', 'redis2').link = 'down';
+    const line = 'Unable to AUTH to MASTER: -WRONGPASS invalid username-password pair or user is disabled.';
+    quoteLog(facts, { code: 'redis.link-down', system: 'redis', member: 'redis2' }, line);
+  }),
   doctorCase('redis.link', 'the replica is in a resync loop', ['bad', 'redis2', /full resync/], (facts) => {
     facts.stackState?.report.verdict.reasons.push({
       system: 'redis',
@@ -358,54 +354,53 @@ export const stackCases: readonly DoctorCase[] = [
     });
   }),
   doctorCase(
-    'redis.link',
+    'redis.writes',
     'an unresponsive replica cannot write to its data directory',
-    ['bad', 'redis2', /disk: Permission denied$/],
+    ['warning', 'redis2', /disk: Permission denied/],
     (facts) => {
-      breakReplicaLink(facts, [
-        '5:S # Opening the temp file needed for MASTER <-> REPLICA synchronization: Permission denied',
-      ]);
-      const row = facts.stackState?.report.redis?.members.find(({ name }) => name === 'redis2');
-      Object.assign(row ?? {}, { reading: 'failed', role: null, link: null });
+      const row = facts.stackState?.snapshot.redis?.find(({ name }) => name === 'redis2');
+      Object.assign(row?.reading ?? {}, {
+        status: 'failed',
+        problem: { kind: 'timeout', message: 'no answer', tookMs: 900 },
+      });
+      const line = 'Opening the temp file needed for MASTER <-> REPLICA synchronization: Permission denied';
+      quoteLog(facts, { code: 'redis.member-unresponsive', system: 'redis', member: 'redis2' }, line);
     },
   ),
-  doctorCase('redis.eviction', 'an eviction policy is set', ['warning', 'redis2', /allkeys-lru/], ({ redis }) =>
-    Object.assign(recordedMember(redis, 'redis2').config, { 'maxmemory-policy': 'allkeys-lru' }),
+  doctorCase('redis.eviction', 'an eviction policy is set', ['warning', 'redis2', /allkeys-lru/], (facts) =>
+    Object.assign(recordedFact(facts, redisSettings, 'redis2'), { 'maxmemory-policy': 'allkeys-lru' }),
   ),
   doctorCase(
     'sentinel.host-names',
     'the master is monitored by host name',
-    ['bad', 'sentinel1', /paws .* redis1$/],
-    ({ sentinel }) => {
-      for (const each of recordedMember(sentinel, 'sentinel1').monitors) each.host = 'redis1';
+    ['bad', 'sentinel1', /look up host names/],
+    (facts) => {
+      recordedFact(facts, sentinelSettings, 'sentinel1')['resolve-hostnames'] = 'yes';
+      changeMonitors(facts, { address: 'redis1:6379' }, ['sentinel1']);
     },
   ),
-  doctorCase('sentinel.host-names', 'announce-hostnames is on', ['warning', 'sentinel2', /announces/], ({ sentinel }) =>
-    Object.assign(recordedMember(sentinel, 'sentinel2'), { announceHostnames: true }),
-  ),
-  doctorCase('sentinel.host-names', 'resolve-hostnames is on', ['warning', 'sentinel2', /accepts/], ({ sentinel }) =>
-    Object.assign(recordedMember(sentinel, 'sentinel2'), { resolveHostnames: true }),
-  ),
+  doctorCase('sentinel.host-names', 'announce-hostnames is on', ['warning', 'sentinel2', /announces/], (facts) => {
+    recordedFact(facts, sentinelSettings, 'sentinel2')['announce-hostnames'] = 'yes';
+  }),
+  doctorCase('sentinel.host-names', 'resolve-hostnames is on', ['bad', 'sentinel2', /look up host names/], (facts) => {
+    recordedFact(facts, sentinelSettings, 'sentinel2')['resolve-hostnames'] = 'yes';
+  }),
   doctorCase(
     'sentinel.config-lost',
     'the file is not on a volume',
     ['bad', 'sentinel1', /\/data\/sentinel.conf/],
-    ({ sentinel }) => Object.assign(recordedMember(sentinel, 'sentinel1'), { isConfigPersistent: false }),
+    (facts) => mountsOf(facts, 'sentinel1').pop(),
   ),
   doctorCase(
     'sentinel.config-file-mount',
     'the file itself is mounted',
     ['bad', 'sentinel1', /\/data\/sentinel.conf/],
-    ({ sentinel }) => Object.assign(recordedMember(sentinel, 'sentinel1'), { isConfigSingleFileMount: true }),
+    (facts) =>
+      Object.assign(mountsOf(facts, 'sentinel1')[0] ?? {}, { destination: '/data/sentinel.conf', type: 'bind' }),
   ),
-  doctorCase(
-    'sentinel.auth-pass',
-    'auth-pass is missing',
-    ['bad', 'sentinel3', /auth-pass .* paws/],
-    ({ sentinel }) => {
-      for (const each of recordedMember(sentinel, 'sentinel3').monitors) each.authPassSet = false;
-    },
-  ),
+  doctorCase('sentinel.auth-pass', 'auth-pass is missing', ['bad', 'sentinel3', /auth-pass .* paws/], (facts) => {
+    recordedFact(facts, sentinelFile, 'sentinel3').withPassword = [];
+  }),
   doctorCase(
     'sentinel.timings',
     'down-after-milliseconds is too short',
@@ -424,7 +419,7 @@ export const stackCases: readonly DoctorCase[] = [
     ['warning', null, /^failover-timeout .* 10 s.* 3 times .* 5 s/],
     (facts) => changeMonitors(facts, { downAfterMs: 5_000 }),
   ),
-  doctorCase('sentinel.tilt', 'a Sentinel is in TILT mode', ['warning', 'sentinel2', /TILT/], (facts) => {
+  doctorCase('sentinel.tilt', 'a Sentinel is in TILT mode', ['warning', null, /^sentinel2 .*TILT/], (facts) => {
     recordedStatusOf(facts, 'sentinel', 'sentinel2').tilt = true;
     recomputeReport(facts);
   }),
@@ -443,16 +438,21 @@ export const stackCases: readonly DoctorCase[] = [
     'sentinel.stale',
     'a removed replica is still listed',
     ['warning', '10.9.9.9:6379', /replica of paws.* 10m\b.* sentinel1, sentinel2 and sentinel3$/],
-    (facts) => changeMonitors(facts, { downPeers: [{ kind: 'replica', address: '10.9.9.9:6379', ms: 600_000 }] }),
+    (facts) => {
+      const address = '10.9.9.9:6379';
+      changeMonitors(facts, { replicas: [{ address, flags: [], sdown: true }] });
+      for (const name of namesIn('sentinel'))
+        setFact(facts, downTimes('paws'), name, [{ kind: 'replica', address, ms: 600_000 }]);
+    },
   ),
   doctorCase('sentinel.few', 'there are two Sentinels', ['warning', null, /2 Sentinels .*paws/], (facts) =>
-    changeMonitors(facts, { voters: 2 }),
+    changeMonitors(facts, withVoters(2)),
   ),
   doctorCase(
     'sentinel.even-voters',
     'there are four Sentinels',
     ['warning', null, /paws .*\b4\b.*\b1\b.*\b3\b/],
-    (facts) => changeMonitors(facts, { voters: 4 }),
+    (facts) => changeMonitors(facts, withVoters(4)),
   ),
   doctorCase(
     'sentinel.quorum',
@@ -470,34 +470,29 @@ export const stackCases: readonly DoctorCase[] = [
     'sentinel.quorum',
     'the quorum exceeds the number of Sentinels',
     ['bad', null, /paws .*5 of 3 on sentinel2: .* never/],
-    quorumOf('sentinel2', 5),
+    (facts) => changeMonitors(facts, { quorum: 5 }, ['sentinel2']),
   ),
   doctorCase(
     'sentinel.voters-differ',
     'one Sentinel counts removed peers',
     ['warning', null, /voters .* 3 on sentinel1, 5 on sentinel2 and 3 on sentinel3$/],
-    ({ sentinel }) => {
-      for (const each of recordedMember(sentinel, 'sentinel2').monitors) each.voters = 5;
-    },
+    (facts) => changeMonitors(facts, withVoters(5), ['sentinel2']),
   ),
   doctorCase(
     'sentinel.settings-differ',
     'one Sentinel has a different quorum',
     ['warning', null, /quorum .* 2 on sentinel1, 3 on sentinel2 and 2 on sentinel3$/],
-    quorumOf('sentinel2', 3),
+    (facts) => changeMonitors(facts, { quorum: 3 }, ['sentinel2']),
   ),
   doctorCase(
     'patroni.stream',
     'the leader rejects the password',
-    ['bad', replica, /password .* replicator$/],
+    ['bad', replica, /password .* replicator\b/],
     (facts) => {
-      const row = facts.stackState?.report.patroni?.members.find(({ name }) => name === replica);
-      if (row === undefined) throw new Error(`${replica} is not in the report`);
-      Object.assign(row, { state: 'running' });
-      facts.lastLogLines[row.container ?? ''] = [
-        'FATAL:  could not connect to the primary server: FATAL:  password authentication failed for user "replicator"',
-        'LOG:  waiting for WAL to become available at 0/6000000',
-      ];
+      recordedStatusOf(facts, 'patroni', replica).replicationState = null;
+      const line =
+        'FATAL:  could not connect to the primary server: FATAL:  password authentication failed for user "replicator"';
+      quoteLog(facts, { code: 'patroni.not-streaming', system: 'patroni', member: replica }, line);
     },
   ),
   doctorCase(

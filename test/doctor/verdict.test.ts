@@ -12,14 +12,15 @@ import { assessSnapshot } from '../../source/stack/assess.ts';
 import { fillPlaceholders } from '../../source/systems/advice/setting-places.ts';
 import { createFinding } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
-import { adviseOnLogicalSlots } from '../../source/systems/patroni/doctor/checks.ts';
+import { adviseOnLogicalSlots } from '../../source/systems/patroni/diagnosis/replication.ts';
+import { postgresFacts } from '../../source/systems/postgres/diagnosis/facts.ts';
 import { knownPostgresErrors } from '../../source/systems/postgres/inspection/client-probe.ts';
 import { isArchiveFailing } from '../../source/systems/postgres/probes/server.ts';
 import { judgeSlot, parseSlots } from '../../source/systems/postgres/probes/status-query.ts';
-import { listMasterauthNotes } from '../../source/systems/redis/inspection/prerequisites.ts';
+import { redisSettings } from '../../source/systems/redis/diagnosis/facts.ts';
 import * as h from '../helpers/snapshots.ts';
 import { primary, snapshotOf } from '../systems/postgres/servers.ts';
-import { alteredFacts } from './healthy.ts';
+import { alteredFacts, findingsOfCheck, recordedFact } from './healthy.ts';
 import { healthyMachine, inState } from './machine-cases.ts';
 
 function diagnose(snapshot: Snapshot, changes: Partial<DoctorFacts> = {}) {
@@ -149,25 +150,26 @@ test("a resync loop is the verdict's finding, also while the link is up", () => 
   });
 });
 
-test('a resync loop also stands for the link that is down meanwhile', () => {
+test('a resync loop and the link that is down meanwhile are listed under one check', () => {
   const loop = createReason('redis.starting-over', 'degraded', 'redis2', 'again');
   const linkDown = h.withMemberStatus('redis', 'redis2', () => ({ link: 'down' as const }));
   const { findings } = diagnose(h.withChanges(withEvidence([], loop), linkDown));
   expect(findings.filter(({ subject }) => subject === 'redis2')).toMatchObject([
-    { check: 'redis.link', codes: ['redis.link-down', 'redis.starting-over'] },
+    { check: 'redis.link', codes: ['redis.link-down'] },
+    { check: 'redis.link', codes: ['redis.starting-over'] },
   ]);
 });
 
 test.each([
   ['NOSPACE', 'etcd.no-space'],
   ['CORRUPT', 'etcd.corrupt'],
-] as const)('the %s alarm of two members is listed once', (alarm, code) => {
+] as const)('the %s alarm of each member is listed once', (alarm, code) => {
   const alarms = ['etcd1', 'etcd2'].map((name) => ({ memberId: h.etcdId(name), alarm }));
   const raise = h.withMemberStatus('etcd', 'etcd1', () => ({ alarms }));
   const { findings } = diagnose(h.withChanges(h.healthySnapshot(), raise));
-  expect(findings.filter(({ area }) => area === 'etcd')).toMatchObject([
-    { check: 'etcd.space', level: 'bad', subject: null, codes: [code] },
-  ]);
+  expect(findings.filter(({ area }) => area === 'etcd')).toMatchObject(
+    ['etcd1', 'etcd2'].map((subject) => ({ check: 'etcd.space', level: 'bad', subject, codes: [code] })),
+  );
 });
 
 test('a finding about one slot does not hide that about another', () => {
@@ -239,11 +241,11 @@ test.each([
   const server = parseSlots({ slots: rows, slot_limit: limit, max_wal: 1_000 });
   expect(server.slots.map((parsed) => judgeSlot(parsed, server))).toEqual([problem, null]);
 
-  const facts = alteredFacts(({ patroni }) => {
+  const facts = alteredFacts((draft) => {
     const slots = server.slots.map((parsed) => ({ ...parsed, since: null }));
-    for (const { postgres } of patroni) Object.assign(postgres ?? {}, server, { slots });
+    Object.assign(recordedFact(draft, postgresFacts, 'patroni2'), server, { slots });
   });
-  const findings = doctorChecks.find(({ id }) => id === 'patroni.slots')?.find(facts);
+  const findings = findingsOfCheck('patroni.slots', facts);
   expect(findings?.map(({ code }) => code)).toEqual(problem === null ? [] : [`patroni.slot-${problem}`]);
 });
 
@@ -291,13 +293,14 @@ test.each([
 });
 
 test('the fix for logical slots has each slot, with its database and plugin', () => {
-  const facts = alteredFacts(({ stackState, patroni }) => {
+  const facts = alteredFacts((draft) => {
+    const { stackState } = draft;
     const leader = stackState?.snapshot.patroni?.find(({ name }) => name === stackState.report.patroni?.leader);
     Object.assign(leader?.postgres.value ?? {}, { logicalSlots: ['cdc', 'unread'] });
     const server = parseSlots({ slots: [{ name: 'cdc', database: 'my shop', plugin: 'pgoutput' }] });
-    for (const { postgres } of patroni) Object.assign(postgres ?? {}, server);
+    Object.assign(recordedFact(draft, postgresFacts, 'patroni2'), server);
   });
-  const [finding] = doctorChecks.find(({ id }) => id === 'patroni.logical-slots')?.find(facts) ?? [];
+  const [finding] = findingsOfCheck('patroni.logical-slots', facts);
   expect(finding?.fix).toContain("--set 'slots.cdc.database=my shop' --set slots.cdc.plugin=pgoutput");
   expect(finding?.fix).toContain('--set slots.unread.database=DATABASE');
 });
@@ -311,12 +314,12 @@ test.each([
   expect(isArchiveFailing({ is_archive_failing: true, provider }, member)).toBe(expected);
 });
 
-test('each Sentinel in TILT mode has its own finding, and accepting them leaves one note', () => {
+test('the Sentinels in TILT mode share a finding, and accepting it leaves one note', () => {
   const names = ['sentinel1', 'sentinel2', 'sentinel3'];
   const tilts = names.map((name) => h.withMemberStatus('sentinel', name, () => ({ tilt: true })));
   const snapshot = h.withChanges(h.healthySnapshot(), ...tilts);
   const findings = diagnose(snapshot).findings.filter(({ codes }) => codes.includes('sentinel.tilt'));
-  expect(findings.map(({ subject }) => subject)).toEqual(names);
+  expect(findings).toMatchObject([{ check: 'sentinel.tilt' }]);
   expect(findings.flatMap(({ text }) => text.match(/sentinel\d/g))).toEqual(names);
 
   const { notes } = diagnose({ ...snapshot, accepted: ['sentinel.tilt'] });
@@ -332,12 +335,11 @@ test.each([
   ['redis1', ['redis2']],
   ['redis2', ['redis2']],
   ['no node', []],
-])('status and the doctor agree on a missing masterauth if %s requires a password', (protectedNode, expected) => {
-  const facts = alteredFacts(({ redis }) => {
-    for (const node of redis)
-      Object.assign(node, { masterauthSet: node.member !== 'redis2', requirepassSet: node.member === protectedNode });
+])('masterauth is missing if %s requires a password', (protectedNode, expected) => {
+  const facts = alteredFacts((draft) => {
+    recordedFact(draft, redisSettings, 'redis2').masterauth = '';
+    for (const name of ['redis1', 'redis2', 'redis3'])
+      if (name !== protectedNode) recordedFact(draft, redisSettings, name).requirepass = '';
   });
-  const findings = doctorChecks.find(({ id }) => id === 'redis.masterauth')?.find(facts);
-  expect(findings?.map(({ member }) => member)).toEqual(expected);
-  expect(listMasterauthNotes(facts.redis, facts.stackState as never).map(({ member }) => member)).toEqual(expected);
+  expect(findingsOfCheck('redis.masterauth', facts).map(({ member }) => member)).toEqual(expected);
 });

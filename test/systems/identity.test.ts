@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { sentinelQuorumChecks } from '../../source/systems/redis/sentinel/checks-votes.ts';
-import { alteredFacts } from '../doctor/healthy.ts';
+import { voteRules } from '../../source/systems/redis/sentinel/diagnosis/votes.ts';
+import { ruleInputOf } from '../helpers/rules.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
@@ -20,13 +20,7 @@ test('a shared id is the only cause, and the doctor gives no advice on the quoru
   const snapshot = h.withChanges(h.healthySnapshot(), ...twins);
   const report = assessSnapshot(snapshot);
   expect(report.verdict.reasons.filter(({ cause }) => !cause)).toMatchObject([{ code: 'sentinel.duplicate-id' }]);
-
-  const facts = alteredFacts(({ sentinel }) => {
-    for (const monitor of sentinel.flatMap(({ monitors }) => monitors)) monitor.voters = 1;
-  });
-  expect(sentinelQuorumChecks.flatMap((check) => check.find({ ...facts, stackState: { snapshot, report } }))).toEqual(
-    [],
-  );
+  expect(voteRules.flatMap((rule) => rule.find?.(ruleInputOf('sentinel', snapshot)))).toEqual([]);
 });
 
 test('Sentinels that ignore each other are not told to force a failover', () => {

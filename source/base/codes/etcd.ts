@@ -43,7 +43,7 @@ export const etcdCodes = {
   'etcd.no-space': {
     levels: ['down'],
     meaning: 'The database reached its quota (NOSPACE alarm), so etcd rejects writes.',
-    fix: 'Use the action "Free space".',
+    fix: 'Use the action "Free space". Or compact, defragment one member at a time (the leader last) and disarm the alarm. As a long-term fix, raise `--quota-backend-bytes`.',
     traits: ['lasting'],
     action: 'etcd.free-space',
   },

@@ -41,13 +41,12 @@ async function printDiagnosis({
   openMonitor,
 }: CommandDependencies<DoctorFlags>): Promise<Diagnosis> {
   const monitor = await openMonitor(false);
-  const firstPoll = Promise.withResolvers<void>();
   const stackState = async () => {
-    await sampleReport(monitor, firstPoll.resolve);
+    await sampleReport(monitor);
     return monitor.store.get();
   };
 
-  const options = { flags, env, project: flags.project ?? null, stackState, firstPoll: firstPoll.promise };
+  const options = { flags, env, project: flags.project ?? null, stackState };
   const diagnosis = await runDoctorChecks(options).finally(() => monitor.stop());
   const selected = monitor.store.get()?.snapshot.stack;
   const text = flags.json ? JSON.stringify(diagnosis, null, 2) : formatDoctorOutput(diagnosis, stdout, selected);

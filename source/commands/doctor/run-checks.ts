@@ -14,9 +14,8 @@ export async function runDoctorChecks(options: {
   /** null selects the stack that `status` shows. */
   readonly project: string | null;
   readonly stackState: () => Promise<DoctorFacts['stackState']>;
-  readonly firstPoll?: Promise<void>;
 }): Promise<Diagnosis> {
-  const { flags, env, project, stackState, firstPoll } = options;
+  const { flags, env, project, stackState } = options;
   const host = flags.host ?? null;
   const composeFile = flags.composeFile ?? null;
   const startedAt = performance.now();
@@ -26,7 +25,6 @@ export async function runDoctorChecks(options: {
     project,
     connect: () => connectPlatform({ host, env }),
     stackState,
-    firstPoll,
     compose: (containers, stack) => findComposeProject({ composeFile, env, project: stack ?? 'paws', containers }),
   });
   return evaluateChecks(facts, doctorChecks, { at: Date.now(), tookMs: performance.now() - startedAt });

@@ -9,7 +9,7 @@ export function findKnownFix(
   line: string,
   { system, details }: Source,
   { inspections, report }: ExplainInput,
-): Pick<Explanation, 'fix'> {
+): Pick<Explanation, 'fix' | 'knownCause'> {
   if (details === null) return {};
   if (system === null && line === 'out of memory')
     return { fix: 'Raise its memory limit (mem_limit) or that of the engine, or reduce its memory use.' };
@@ -18,5 +18,5 @@ export function findKnownFix(
   const systemCauses = inspections.get(system)?.log.knownCauses ?? [];
   const source = findCopySource(report, details.container.name);
   const cause = findCrashCause([line], [...systemCauses, ...knownCrashCauses], source);
-  return cause === null ? findStalePidFix(line, details) : toAdvice(cause);
+  return cause === null ? findStalePidFix(line, details) : { ...toAdvice(cause), knownCause: cause.cause };
 }

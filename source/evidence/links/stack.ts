@@ -15,7 +15,7 @@ import type { InspectionContext } from '../../systems/contract/diagnosis/inspect
 import { createSharedNetworkResolver } from '../../systems/find/aliases.ts';
 import { findLeaderOf } from '../leaders.ts';
 
-export type LinkContext = Omit<InspectionContext, 'members' | 'checksCandidates'>;
+export type LinkContext = Omit<InspectionContext, 'members'>;
 
 export type Server = ExaminedMember & {
   readonly name: string;

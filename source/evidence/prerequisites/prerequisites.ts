@@ -7,8 +7,9 @@ import type { Finding } from '../../model/finding.ts';
 import { createObstacle, createReason } from '../../model/member-reasons.ts';
 import type { ExaminedMember } from '../../systems/clients/connection.ts';
 import { watchHandshakes } from '../../systems/clients/handshakes.ts';
-import { createReadFailureCollector } from '../../systems/clients/read-failures.ts';
+import type { MemberFact } from '../../systems/contract/diagnosis/facts.ts';
 import {
+  expensiveCheckIntervalMs,
   type InspectionContext,
   probeTimeoutMs,
   type SystemInspection,
@@ -21,7 +22,6 @@ import type {
   RequiredProgram,
 } from '../../systems/contract/diagnosis/prerequisites.ts';
 import { parseCertificates } from '../../systems/find/ssl-policy.ts';
-import { type LastCheck, toLastCheck } from '../observe/reuse.ts';
 import { findAddressObstacle } from './addresses.ts';
 import { judgeClocks, type MemberClock } from './clocks.ts';
 import { openContainerFiles } from './container-files.ts';
@@ -45,45 +45,26 @@ type MemberFacts = {
   readonly findings: readonly Finding[];
 };
 
-type LastRead = LastCheck & { readonly facts: readonly MemberFacts[] };
-
-/** Returns a function that checks a system's running members. While nothing is wrong, it rarely reads anything. */
-export function createPrerequisiteCheck(now: () => number) {
-  const lastReads = new Map<SystemName, LastRead>();
-
-  return async (
-    system: SystemName,
-    readers: Readers,
-    running: readonly ExaminedMember[],
-    context: InspectionContext,
-  ): Promise<readonly Finding[]> => {
-    const state = describeState(system, running, context);
-    let last = lastReads.get(system);
-    // A problem is always confirmed by a new read: the certificate that was read may have been replaced since.
-    const isCurrent = last?.state === state && now() < last.until;
-    const showsProblem = ({ facts }: LastRead): boolean =>
-      judgeFacts(system, facts, now()).some(({ level }) => level !== 'ok');
-    if (last === undefined || !isCurrent || showsProblem(last)) {
-      const unchecked = createReadFailureCollector(probeTimeoutMs);
-      const facts = await Promise.all(running.map((target) => readMember(target, readers, { ...context, unchecked })));
-      last = { ...toLastCheck(state, unchecked.messages(), now(), last), facts };
-      lastReads.set(system, last);
-    }
-
-    for (const message of last.unchecked) context.unchecked.add(message);
-    return judgeFacts(system, last.facts, now());
-  };
-}
-
-/** Changes when a member starts, fails, recovers or takes over. */
-function describeState(system: SystemName, running: readonly ExaminedMember[], context: InspectionContext): string {
-  const members = running.map(({ access: { member }, details }) => [
-    member.name,
-    details?.container.startedAt,
-    context.hasKnownProblem(system, member.name),
-  ]);
-  const rows = context.clustersOf(system).flatMap((cluster): readonly object[] => cluster.members);
-  return JSON.stringify([members, context.members.length, rows.map((row) => ('role' in row ? row.role : null))]);
+/** Checks a system's `running` members. While nothing is wrong, it rarely reads anything. */
+export function checkPrerequisites(
+  system: SystemName,
+  readers: Readers,
+  running: readonly ExaminedMember[],
+  context: InspectionContext,
+  now: () => number,
+): Promise<readonly Finding[]> {
+  const prerequisitesOf = (target: ExaminedMember): MemberFact<MemberFacts> => ({
+    name: 'prerequisites',
+    describe: (member) => `what ${member} needs for a failover`,
+    maxAgeMs: expensiveCheckIntervalMs,
+    // Each of its two steps has a timeout of its own.
+    timeoutMs: 3 * probeTimeoutMs,
+    read: (_, { unchecked }) => readMember(target, readers, { ...context, unchecked }),
+  });
+  return context.facts.judge((read) => {
+    const facts = running.flatMap((target) => read(prerequisitesOf(target), target.access.member) ?? []);
+    return judgeFacts(system, facts, now());
+  });
 }
 
 function judgeFacts(system: SystemName, facts: readonly MemberFacts[], now: number): readonly Finding[] {

@@ -44,7 +44,7 @@ export async function readCrashedContainerLogs(
   return readLogTails(platform, failing, readFailures);
 }
 
-export async function readLogTails(
+async function readLogTails(
   platform: Platform,
   containers: readonly ContainerDetails[],
   readFailures: ReadFailureCollector,

@@ -3,7 +3,7 @@ import { reportIfBug } from '../../base/internal-errors.ts';
 import { withRequestTimeout } from '../../base/timeout.ts';
 
 /** Timeout for one query to one member, so that a hung member does not hold up the doctor. */
-export const doctorQueryTimeoutMs = 1_500;
+const doctorQueryTimeoutMs = 1_500;
 
 export type ReadFailureCollector = {
   /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */

@@ -4,7 +4,6 @@ import { latencyMetric, MiB, type RowMetric, rowMetric } from '../contract/metri
 import type { FactInterpretation, System } from '../system.ts';
 import { listEtcdLinks, splitEtcdClusters } from './clusters.ts';
 import { etcdDiscovery } from './discovery.ts';
-import type { EtcdFacts } from './doctor/examine.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type EtcdQuorumState } from './rules.ts';
 import type { EtcdProbeResult, EtcdReport, EtcdRow } from './types.ts';
@@ -72,7 +71,6 @@ type Etcd = {
   probeResults: { etcd: EtcdProbeResult };
   report: EtcdReport;
   shared: EtcdQuorumState;
-  doctorFacts: EtcdFacts;
 };
 
 declare module '../../base/system-types.ts' {
@@ -115,7 +113,6 @@ export const etcd: System<Etcd> = {
   data: async () => (await import('./data.ts')).etcdDataRules,
   operations: async () => (await import('./operations.ts')).etcdOperations,
   inspection: async () => (await import('./inspection.ts')).etcdInspection,
-  doctor: async () => (await import('./doctor/checks.ts')).etcdDoctor,
   requests: {
     'etcd-move-leader': {
       describe: (member) => `Transfers etcd leadership away from ${member}.`,

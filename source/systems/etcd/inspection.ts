@@ -1,31 +1,15 @@
 /** etcd's part of an inspection: the database's size against its quota, and the log lines that matter. */
-import { fallbackOnStackError } from '../../base/errors.ts';
-import type { MemberAccess } from '../../model/access.ts';
-import type { LimitRow } from '../../model/evidence.ts';
-import type { Finding } from '../../model/finding.ts';
-import { judgeLimit } from '../../model/limits.ts';
-import type { ExaminedMember } from '../clients/connection.ts';
+import type { ReadFact } from '../contract/diagnosis/facts.ts';
 import type { Gauge, InspectionContext, SystemInspection } from '../contract/diagnosis/inspection.ts';
 import { readMemberConfig } from '../find/config.ts';
+import { etcdMetrics } from './diagnosis/facts.ts';
+import { etcdRules, judgeQuota, quotaGaugeName } from './diagnosis/rules.ts';
 import { etcdDiscovery, etcdSetting } from './discovery.ts';
-import { readQuota } from './doctor/examine.ts';
 import { readEtcdClock, readEtcdPrerequisites } from './prerequisites.ts';
 
-export const quotaGaugeName = 'database quota';
-const quotaFix = 'In the UI, press `x` on etcd and choose "Free space", or raise --quota-backend-bytes.';
-
-/** Reports a database that is near its quota. `thresholdBytes` overrides the size from which it is reported. */
-export const judgeQuota = (row: LimitRow, thresholdBytes?: number): readonly Finding[] =>
-  judgeLimit('has reached its quota, at which etcd rejects writes', quotaFix, thresholdBytes)(row);
-
-/** The last quota read from each member. It changes only with a restart, so most inspections reuse it. */
-const knownQuotas = new WeakMap<MemberAccess, number | null>();
-
 export const etcdInspection: SystemInspection = {
-  async inspect(context) {
-    const gauges = await Promise.all(context.members.map((member) => quotaGauges(member, context)));
-    return { gauges: gauges.flat() };
-  },
+  rules: etcdRules,
+  inspect: (context) => context.facts.settle((read) => ({ gauges: listQuotaGauges(context, read) })),
   prerequisites: [readEtcdPrerequisites, readEtcdClock],
   async dataDirectory(platform, details) {
     const config = await readMemberConfig(platform, details, etcdDiscovery);
@@ -50,21 +34,14 @@ export const etcdInspection: SystemInspection = {
   },
 };
 
-async function quotaGauges(
-  { access }: ExaminedMember,
-  { snapshot, checksCandidates }: InspectionContext,
-): Promise<Gauge[]> {
-  const member = access.member.name;
-  const status = snapshot.etcd?.find(({ name }) => name === member)?.reading.value ?? null;
-  if (status === null) return [];
+function listQuotaGauges({ members, snapshot }: InspectionContext, read: ReadFact): readonly Gauge[] {
+  return members.flatMap(({ access: { member } }) => {
+    const status = snapshot.etcd?.find(({ name }) => name === member.name)?.reading.value;
+    if (status == null) return [];
 
-  const cachedQuota = knownQuotas.get(access) ?? null;
-  // `checksCandidates` is true in those inspections that also run the expensive checks for failover obstacles.
-  const isDue = checksCandidates || cachedQuota === null;
-  const limit = isDue ? await readQuota(access).catch(fallbackOnStackError(cachedQuota)) : cachedQuota;
-  knownQuotas.set(access, limit);
-
-  const gauge: Gauge = { member, name: quotaGaugeName, unit: 'bytes', used: status.dbBytes, limit };
-  // A gauge without a judge is shown, but yields no finding. Once there is an alarm, polling reports the problem.
-  return [status.alarms.length === 0 ? { ...gauge, judge: (row) => judgeQuota(row) } : gauge];
+    const limit = read(etcdMetrics, member)?.quotaBytes ?? null;
+    const gauge: Gauge = { member: member.name, name: quotaGaugeName, unit: 'bytes', used: status.dbBytes, limit };
+    // A gauge without a judge is shown, but yields no finding. Once there is an alarm, polling reports the problem.
+    return status.alarms.length === 0 ? { ...gauge, judge: (row) => judgeQuota(row) } : gauge;
+  });
 }

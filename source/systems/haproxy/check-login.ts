@@ -2,62 +2,68 @@
 import { StackError } from '../../base/errors.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
-import type { ExaminedMember } from '../clients/connection.ts';
-import type { Cause, CauseContext, CauseSearch } from '../contract/diagnosis/cause-search.ts';
+import type { FactContext, MemberFact } from '../contract/diagnosis/facts.ts';
+import type { Cause, Rule, RuleInput, Subject } from '../contract/diagnosis/rule.ts';
 import { type DiscoveryRules, noCredentials } from '../find/discovery-types.ts';
 import { readProxySections } from './read-sections.ts';
 import { directiveArguments, findCheckOption, type HaproxyConfigLine } from './sections.ts';
 import { type HaproxyBackend, listActiveServers } from './stats.ts';
 
-export const createCheckLoginSearch = (discovery: DiscoveryRules): CauseSearch => ({
-  what: "whether HAProxy's health check can log in",
+export const createCheckLoginRule = (discovery: DiscoveryRules): Rule<'haproxy'> => ({
+  when: 'trouble',
   explains: ['haproxy.no-server'],
-  async find(context) {
-    const causes = await Promise.all(context.running.map((proxy) => examineProxy(proxy, discovery, context)));
-    return causes.flat();
-  },
+  find: (input) => input.members.flatMap((proxy) => examineProxy(proxy, discovery, input)),
 });
 
-async function examineProxy(
-  { platform, details, access }: ExaminedMember,
-  discovery: DiscoveryRules,
-  context: CauseContext,
-): Promise<readonly Cause[]> {
-  const proxy = access.member.name;
-  const backends = context.snapshot.haproxy?.find(({ name }) => name === proxy)?.reading.value?.routes ?? [];
-  for (const backend of backends) {
-    const server = findRejectingServer(backend, context);
-    if (server === undefined || details === null) continue;
+function examineProxy(proxy: Subject<'haproxy'>, discovery: DiscoveryRules, input: RuleInput): readonly Cause[] {
+  for (const backend of proxy.status?.routes ?? []) {
+    const server = findRejectingServer(backend, input);
+    const login = server && input.read(rejectedLogin(discovery, backend.name, server), proxy);
+    if (!login) continue;
 
-    const sections = await readProxySections(platform, details, discovery);
-    const section = sections.find(({ kind, name }) => kind !== 'frontend' && name === backend.name);
-    const check = parseCheckLogin(section?.lines ?? []);
-    if (check === null || !(await isRejected(server, check.credentials, context))) continue;
-
-    const mistake = check.credentials.password === null ? 'sends none' : 'sends a wrong one';
     return [
       {
         code: 'haproxy.check-rejected',
-        member: proxy,
-        text: `${server.member.name} requires a password, and the health check of ${proxy} ${mistake}`,
-        evidence: [`${server.member.name} rejects a PING with the check's login`],
-        fix: adviseOnLogin(backend.name, check),
+        member: proxy.name,
+        text: `${server} requires a password, and the health check of ${proxy.name} ${login.hasPassword ? 'sends a wrong one' : 'sends none'}`,
+        evidence: [`${server} rejects a PING with the check's login`],
+        fix: adviseOnLogin(backend.name, login),
       },
     ];
   }
   return [];
 }
 
-/** Returns a Redis server of an empty backend that HAProxy reaches, but whose reply fails the check (L7RSP, L7TOUT). */
-function findRejectingServer(backend: HaproxyBackend, { access }: CauseContext): MemberAccess | undefined {
+/** Names a Redis server of an empty backend that HAProxy reaches, but whose reply fails the check (L7RSP, L7TOUT). */
+function findRejectingServer(backend: HaproxyBackend, { snapshot }: RuleInput): string | undefined {
   if (listActiveServers(backend).length > 0) return undefined;
 
   const reached = backend.servers.filter(({ check }) => check?.includes('L7'));
-  return access.find(
-    ({ member }) =>
-      member.system === 'redis' && reached.some(({ address, name }) => findMemberByAddress([member], address ?? name)),
-  );
+  return snapshot.redis?.find((node) =>
+    reached.some(({ address, name }) => findMemberByAddress([node], address ?? name)),
+  )?.name;
 }
+
+type RejectedLogin = Pick<CheckLogin, 'kind'> & { readonly hasPassword: boolean };
+
+/** How a backend's check logs in, if the server rejects that; otherwise null. */
+const rejectedLogin = (
+  discovery: DiscoveryRules,
+  backend: string,
+  server: string,
+): MemberFact<RejectedLogin | null> => ({
+  name: `haproxy.check-login ${backend}`,
+  describe: (member) => `whether the health check of ${member} can log in`,
+  async read({ platform, details }, context) {
+    const sections = details === null ? [] : await readProxySections(platform, details, discovery);
+    const check = parseCheckLogin(
+      sections.find(({ kind, name }) => kind !== 'frontend' && name === backend)?.lines ?? [],
+    );
+    const node = context.access.find(({ member }) => member.system === 'redis' && member.name === server);
+    if (check === null || node === undefined || !(await isRejected(node, check.credentials, context))) return null;
+    return { kind: check.kind, hasPassword: check.credentials.password !== null };
+  },
+});
 
 type CheckLogin = {
   readonly kind: 'redis-check' | 'tcp-check' | 'tcp-check with connect';
@@ -87,7 +93,7 @@ export function parseCheckLogin(lines: readonly HaproxyConfigLine[]): CheckLogin
 }
 
 /** Tries the check's login on the server. HAProxy's own checks already fail there, so one more attempt does no harm. */
-async function isRejected(server: MemberAccess, credentials: Credentials, context: CauseContext): Promise<boolean> {
+async function isRejected(server: MemberAccess, credentials: Credentials, context: FactContext): Promise<boolean> {
   if (context.probesClients === false) return false;
   try {
     await context.inspections.get('redis')?.probeAsClient?.({ ...server, credentials }, 'reads');
@@ -99,9 +105,8 @@ async function isRejected(server: MemberAccess, credentials: Credentials, contex
 }
 
 /** If a check has a `connect` rule, HAProxy does not start with a `send` before it (manual, "tcp-check connect"). */
-function adviseOnLogin(backend: string, { kind, credentials }: CheckLogin): string {
-  if (credentials.password !== null)
-    return `In backend ${backend}, put the password of Redis into the AUTH line, and reload HAProxy.`;
+function adviseOnLogin(backend: string, { kind, hasPassword }: RejectedLogin): string {
+  if (hasPassword) return `In backend ${backend}, put the password of Redis into the AUTH line, and reload HAProxy.`;
 
   const change = {
     'redis-check': 'replace `option redis-check` with `option tcp-check` and these lines',

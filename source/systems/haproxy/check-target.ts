@@ -4,11 +4,10 @@
  */
 import { formatList } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
-import type { MemberAccess } from '../../model/access.ts';
-import type { ExaminedMember } from '../clients/connection.ts';
 import { resolveContainerPort } from '../clients/connection-strings.ts';
 import { resolveClientPort } from '../clients/listening.ts';
-import type { Cause, CauseContext, CauseSearch } from '../contract/diagnosis/cause-search.ts';
+import type { MemberFact } from '../contract/diagnosis/facts.ts';
+import type { Cause, Rule, RuleInput, Subject } from '../contract/diagnosis/rule.ts';
 import type { DiscoveryRules } from '../find/discovery-types.ts';
 import { parseAddressPort } from '../find/ports.ts';
 import { type ConfiguredServer, parseServers } from './configuration.ts';
@@ -42,27 +41,49 @@ type Mismatch = {
   readonly change: string;
 };
 
-export const createCheckTargetSearch = (discovery: DiscoveryRules): CauseSearch => ({
-  what: "whether HAProxy's health check fits its servers",
-  explains: ['haproxy.no-server'],
-  async find(context) {
-    const causes = await Promise.all(context.running.map((proxy) => examineProxy(proxy, discovery, context)));
-    return causes.flat();
+type ServerCheck = { readonly backend: string; readonly server: string; readonly target: CheckTarget | null };
+
+const configuredChecks = (discovery: DiscoveryRules): MemberFact<readonly ServerCheck[]> => ({
+  name: 'haproxy.checks',
+  describe: (member) => `the health checks of ${member}`,
+  async read({ platform, details }) {
+    const sections = details === null ? [] : await readProxySections(platform, details, discovery);
+    return sections.flatMap((section) =>
+      parseServers(section).map((server) => ({
+        backend: section.name,
+        server: server.name,
+        target: parseCheckTarget(section, server),
+      })),
+    );
   },
 });
 
-async function examineProxy(
-  { platform, details, access }: ExaminedMember,
-  discovery: DiscoveryRules,
-  context: CauseContext,
-): Promise<readonly Cause[]> {
-  const proxy = access.member.name;
-  const backends = context.snapshot.haproxy?.find(({ name }) => name === proxy)?.reading.value?.routes ?? [];
-  const empty = backends.filter((backend) => listActiveServers(backend).length === 0);
-  if (details === null || empty.length === 0) return [];
+const roleListener: MemberFact<RoleListener | null> = {
+  name: 'role-listener',
+  describe: (member) => `the port of ${member}`,
+  async read({ access, details }, { containers }) {
+    if (details === null) return null;
 
-  const sections = await readProxySections(platform, details, discovery);
-  const failures = empty.flatMap((backend) => listFailures(backend, sections, context));
+    const usesTls = access.tls !== false;
+    if (access.member.system === 'redis')
+      return { port: resolveClientPort(access, containers, 6_379).port, usesTls, databasePort: null };
+    const databasePort = resolveClientPort(access, containers, 5_432).port;
+    return { port: resolveContainerPort(access.endpoint, details, 8_008), usesTls, databasePort };
+  },
+};
+
+export const createCheckTargetRule = (discovery: DiscoveryRules): Rule<'haproxy'> => ({
+  when: 'trouble',
+  explains: ['haproxy.no-server'],
+  find: (input) => input.members.flatMap((proxy) => examineProxy(proxy, discovery, input)),
+});
+
+function examineProxy(subject: Subject<'haproxy'>, discovery: DiscoveryRules, input: RuleInput): readonly Cause[] {
+  const proxy = subject.name;
+  const empty = subject.status?.routes.filter((backend) => listActiveServers(backend).length === 0) ?? [];
+  const failures = empty.flatMap((backend) =>
+    listFailures(backend, input.read(configuredChecks(discovery), subject) ?? [], input),
+  );
   const [first] = failures;
   if (first === undefined) return [];
 
@@ -86,49 +107,25 @@ type Failure = Readonly<{ backend: string; member: string; result: string; misma
 
 function listFailures(
   backend: HaproxyBackend,
-  sections: readonly HaproxySection[],
-  context: CauseContext,
+  checks: readonly ServerCheck[],
+  { membersOf, read }: RuleInput,
 ): readonly Failure[] {
-  const section = sections.find(({ kind, name }) => kind !== 'frontend' && name === backend.name);
-  if (section === undefined) return [];
-
+  // Only a member that answers paws-top proves where and how it listens.
+  const members = [...membersOf('patroni'), ...membersOf('redis')].filter(({ isHealthy }) => isHealthy);
   const failures: Failure[] = [];
-  for (const configured of parseServers(section)) {
-    const server = backend.servers.find(({ name }) => name === configured.name);
+  for (const { name, address, check } of backend.servers) {
     // HAProxy puts `* ` before the last result while another check is running.
-    const result = server?.check?.replace('* ', '');
+    const result = check?.replace('* ', '');
+    const member = members.find(({ polled }) => findMemberByAddress([polled], address) !== null);
     // A check that passes, or gets a status code (L7STS), has the right port and the right TLS.
-    if (server === undefined || result === undefined || /OK|L7STS/.test(result)) continue;
+    if (member === undefined || result === undefined || /OK|L7STS/.test(result)) continue;
 
-    const access = context.access.find(({ member }) => findMemberByAddress([member], server.address) !== null);
-    if (access === undefined) continue;
-
-    const target = parseCheckTarget(section, configured);
-    const listener = findRoleListener(access, context);
+    const target = checks.find((other) => other.backend === backend.name && other.server === name)?.target;
+    const listener = read(roleListener, member);
     const mismatch = target && listener && compareCheck(target, listener, result);
-    if (mismatch !== null) failures.push({ backend: backend.name, member: access.member.name, result, mismatch });
+    if (mismatch) failures.push({ backend: backend.name, member: member.name, result, mismatch });
   }
   return failures;
-}
-
-/** Returns null for a member with a known problem, because only one that answers paws-top proves where and how it listens. */
-function findRoleListener(access: MemberAccess, { containers, hasKnownProblem }: CauseContext): RoleListener | null {
-  const { system, name, container } = access.member;
-  const details = containers.find((candidate) => candidate.container.name === container);
-  if (details === undefined || hasKnownProblem(system, name)) return null;
-
-  if (system === 'redis')
-    return {
-      port: resolveClientPort(access, containers, 6_379).port,
-      usesTls: access.tls !== false,
-      databasePort: null,
-    };
-  if (system !== 'patroni') return null;
-  return {
-    port: resolveContainerPort(access.endpoint, details, 8_008),
-    usesTls: access.tls !== false,
-    databasePort: resolveClientPort(access, containers, 5_432).port,
-  };
 }
 
 /** A check inherits `ssl` from its server line only if it has no `port` of its own (configuration manual, "check-ssl"). */

@@ -97,5 +97,4 @@ export const haproxy: System<Haproxy> = {
   operations: async () => (await import('./actions.ts')).haproxyOperations,
   undo: { 'restore-state': async () => (await import('./admin-state.ts')).runAdminStateUndo },
   inspection: async () => (await import('./inspection.ts')).createHaproxyInspection(haproxyDiscovery),
-  doctor: async () => (await import('./doctor.ts')).createHaproxyDoctor(haproxyDiscovery),
 };

@@ -19,14 +19,18 @@ import type { DiscoveryRules } from '../find/discovery-types.ts';
 import { withProxySslPolicy } from '../find/ssl-policy.ts';
 import { type Login, loadPostgresClientProbe, loadPostgresLogins } from '../postgres/index.ts';
 import { findRoutingObstacles } from './candidates.ts';
+import { createCheckLoginRule } from './check-login.ts';
+import { createCheckTargetRule } from './check-target.ts';
 import type { BackendConfiguration, HaproxyConfiguration } from './configuration.ts';
 import { findStaleAddresses, listBalancedServers, listProxyLinks } from './links.ts';
+import { slowCheckRule } from './slow-check.ts';
 import { type HaproxyBackend, type HaproxyStatus, isBackendInUse, listActiveServers } from './stats.ts';
 
 const { knownPostgresErrors, probeAsClient } = await loadPostgresClientProbe();
 const { findApplicationLogins, distinctLogins, formatLogin, maxLogins, listPostgresPorts } = await loadPostgresLogins();
 
 export const createHaproxyInspection = (discovery: DiscoveryRules): SystemInspection => ({
+  rules: [slowCheckRule, createCheckTargetRule(discovery), createCheckLoginRule(discovery)],
   async inspect(context) {
     const proxies: { proxy: ExaminedMember; status: HaproxyStatus }[] = [];
     for (const proxy of context.members) {

@@ -29,7 +29,7 @@ import { patroniDiscovery } from './discovery.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
 import { assessPatroni, findLeaseWait } from './rules.ts';
 import { locatePatroniSettings } from './setting-places.ts';
-import type { PatroniFacts, PatroniProbeResult, PatroniReport, PatroniRow } from './types.ts';
+import type { PatroniProbeResult, PatroniReport, PatroniRow } from './types.ts';
 
 const postgresMetric = <Field extends string>(
   field: Field,
@@ -58,7 +58,6 @@ const patroniMetrics: readonly RowMetric<PatroniRow>[] = [
 type Patroni = {
   probeResults: { patroni: PatroniProbeResult; postgres: PostgresProbeResult };
   report: PatroniReport;
-  doctorFacts: PatroniFacts;
 };
 
 declare module '../../base/system-types.ts' {
@@ -113,7 +112,6 @@ export const patroni: System<Patroni> = {
   data: async () => (await import('./data.ts')).patroniDataRules,
   operations: async () => (await import('./operations.ts')).patroniOperations,
   inspection: async () => (await import('./inspection/inspection.ts')).patroniInspection,
-  doctor: async () => (await import('./doctor/examine.ts')).patroniDoctor,
   // The faults that drills inject through Patroni or Postgres, rather than through the platform.
   requests: {
     crash: {

@@ -425,8 +425,11 @@ function findReplicaProblem(
     return { code: 'patroni.stream-dropped', text };
   }
   // A member tagged nostream deliberately replicates from the WAL archive.
-  if (status.tags.nostream !== true && !isStreaming(node, leader))
-    return { code: 'patroni.not-streaming', text: `is not streaming: its state is ${row.state ?? status.state}` };
+  if (status.tags.nostream !== true && !isStreaming(node, leader)) {
+    const timelines = describeOtherTimeline(status.timeline, timeline);
+    const text = `is not streaming: its state is ${row.state ?? status.state}`;
+    return { code: 'patroni.not-streaming', text: [text, ...timelines].join('; it ') };
+  }
 
   // A replica with recovery_min_apply_delay replays late on purpose, so only the WAL that it was not sent counts.
   if (node.database.status?.applyDelay !== undefined) {
@@ -436,13 +439,16 @@ function findReplicaProblem(
       : null;
   }
   if (timeline !== null && status.timeline !== null && status.timeline < timeline) {
-    const text = `is on timeline ${status.timeline}, but the leader is on ${timeline}: it has not followed the last failover`;
+    const text = `${describeOtherTimeline(status.timeline, timeline)}: it has not followed the last failover`;
     return { code: 'patroni.old-timeline', text };
   }
   if ((row.lagBytes ?? 0) > lagWarningBytes)
     return { code: 'patroni.replica-lagging', text: `has a replay lag of ${formatBytes(row.lagBytes)}` };
   return findPostgresOutage(node);
 }
+
+const describeOtherTimeline = (own: number | null, leaders: number | null): readonly string[] =>
+  own === null || leaders === null || own === leaders ? [] : [`is on timeline ${own}, but the leader is on ${leaders}`];
 
 function findPostgresOutage(node: PatroniNode): ReplicaProblem | null {
   if (node.database.presence === 'refusing')

@@ -5,7 +5,6 @@ import type { Level } from '../../base/levels.ts';
 import type { ReadingStatus } from '../../base/reading.ts';
 import type { Tolerance } from '../../base/tolerance.ts';
 import type { MemberRowBase } from '../../model/report.ts';
-import type { PostgresFacts } from '../postgres/index.ts';
 
 /** Patroni 3 and 4, from GET /patroni, /cluster and /history (patroni docs/rest_api.rst). */
 export type PatroniProbeResult = {
@@ -120,18 +119,4 @@ export type PatroniReport = Tolerance & {
   /** Time for which no heartbeat write has been acknowledged, in ms; absent if writes succeed or none are sent. */
   readonly unwrittenMs?: number;
   readonly members: readonly PatroniRow[];
-};
-
-/** The details of a member that only the doctor collects. */
-export type PatroniFacts = {
-  readonly member: string;
-  /** The body of GET /config; null if it could not be read. */
-  readonly config: Readonly<Record<string, unknown>> | null;
-  readonly pendingRestart: Readonly<Record<string, { readonly old: string; readonly new: string }>> | null;
-  /** From the configuration in etcd, or else from the member's own file; null if neither provides it. */
-  readonly usesRewind: boolean | null;
-  /** Read with SQL; null if Postgres does not answer. */
-  readonly postgres: PostgresFacts | null;
-  /** The result of `patronictl version` in the container; null if it was not run. */
-  readonly patronictl: { readonly works: boolean; readonly lastOutputLine: string } | null;
 };

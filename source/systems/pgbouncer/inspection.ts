@@ -22,6 +22,7 @@ import type { PgbouncerConfigFile } from './configuration.ts';
 import { pgbouncerDiscovery } from './discovery.ts';
 import { findPlaintextLogins } from './logins.ts';
 import type { PgbouncerPool, PgbouncerStatus } from './parse-status.ts';
+import { poolRules } from './pool-settings.ts';
 import { listConfiguredHosts } from './rules.ts';
 
 const { knownPostgresErrors, probeAsClient } = await loadPostgresClientProbe();
@@ -32,6 +33,7 @@ const raiseClientLimit =
   'Find the clients that stay connected (SHOW CLIENTS), or raise max_client_conn and run RELOAD.';
 
 export const pgbouncerInspection: SystemInspection = {
+  rules: poolRules,
   clientProtocol: 'postgres',
   listLinks: (snapshot, report) =>
     (report.pgbouncer?.members ?? []).flatMap(({ name: client, to, servers }) => {

@@ -55,5 +55,4 @@ export const pgbouncer: System<Pgbouncer> = {
   operations: async () => (await import('./actions.ts')).pgbouncerOperations,
   undo: { resume: async () => (await import('./pause.ts')).runPauseUndo },
   inspection: async () => (await import('./inspection.ts')).pgbouncerInspection,
-  doctor: async () => (await import('./doctor.ts')).pgbouncerDoctor,
 };

@@ -10,12 +10,11 @@ export {
   findSessionToEnd,
   formatClientName,
 } from './client-problems.ts';
-export type { PostgresFacts } from './doctor/facts.ts';
 export type { Login } from './inspection/logins.ts';
 export { postgresPrimariesIn, postgresServersIn, postgresSystemNames } from './servers.ts';
 export { alterSystem } from './setting-places.ts';
 export { assessCommits, parseSyncStandbyNames } from './sync-commits.ts';
-export type { ManagerStatus, PostgresManager, PostgresProbeResult } from './types.ts';
+export type { ManagerStatus, PostgresManager, PostgresProbeResult, ReplicationSlot } from './types.ts';
 
 export const loadPostgresClient = () => import('./client.ts');
 export const loadPostgresQueries = () => import('./query-once.ts');
@@ -26,7 +25,7 @@ export const loadPostgresConsole = () => import('./console.ts');
 export const loadPostgresInspection = () => import('./inspection/inspection.ts');
 export const loadPostgresLogins = () => import('./inspection/logins.ts');
 export const loadPostgresClientProbe = () => import('./inspection/client-probe.ts');
-export const loadPostgresDoctor = () => import('./doctor/shared.ts');
+export const loadPostgresRules = () => import('./diagnosis/shared.ts');
 export const loadPostgresCrash = () => import('./drills/crash.ts');
 export const loadConnectionStrings = () => import('./connection-string.ts');
 export const loadLibpq = () => import('./libpq.ts');

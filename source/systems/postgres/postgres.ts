@@ -7,7 +7,6 @@ import { interpretPrimaryFact, primaryChanges, streamingChanges } from './change
 import { findSessionToEnd } from './client-problems.ts';
 import { findPostgresReplicationSets, listPostgresLinks, splitPostgresClusters } from './clusters.ts';
 import { postgresDiscovery } from './discovery.ts';
-import type { PostgresFacts } from './doctor/facts.ts';
 import { postgresPane } from './pane.ts';
 import { assessPostgres } from './rules.ts';
 import { locatePostgresSettings } from './setting-places.ts';
@@ -33,7 +32,6 @@ const loadDemotion = () => import('./drills/demote.ts');
 type Postgres = {
   probeResults: { postgres: PostgresServerStatus };
   report: PostgresReport;
-  doctorFacts: { readonly member: string; readonly postgres: PostgresFacts };
 };
 
 declare module '../../base/system-types.ts' {
@@ -103,7 +101,6 @@ export function createPostgresSystem(
     data: async () => (await import('./data.ts')).postgresDataRules,
     operations: async () => (await import('./operations.ts')).postgresOperations,
     inspection: async () => (await import('./inspection/standalone.ts')).postgresInspection,
-    doctor: async () => (await import('./doctor/doctor.ts')).postgresDoctor,
     // Faults that are injected with a request to the server. A fault's `undo` is called before `run`, and only returns
     // the steps to record in the undo journal. The `undo` property further down has the functions that carry them out.
     requests: {

@@ -6,7 +6,6 @@ import type { System } from '../system.ts';
 import { diffRedisReports, interpretRedisFact } from './changes.ts';
 import { splitRedisByMaster } from './clusters.ts';
 import { redisDiscovery } from './discovery.ts';
-import type { RedisFacts } from './doctor/examine.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
 import { findRedisReplicationSets, hasOnlyIndependentServers, listRedisLinks } from './replication-sets.ts';
 import { assessRedis } from './rules.ts';
@@ -44,7 +43,7 @@ const redisMetrics: readonly RowMetric<RedisRow>[] = [
 
 const loadHang = () => import('./drills/hang.ts');
 
-type Redis = { probeResults: { redis: RedisProbeResult }; report: RedisReport; doctorFacts: RedisFacts };
+type Redis = { probeResults: { redis: RedisProbeResult }; report: RedisReport };
 
 declare module '../../base/system-types.ts' {
   interface CoreTypesBySystem {
@@ -113,7 +112,6 @@ export const redis: System<Redis> = {
   data: async () => (await import('./data.ts')).redisDataRules,
   operations: async () => (await import('./operations.ts')).redisOperations,
   inspection: async () => (await import('./inspection/inspection.ts')).redisInspection,
-  doctor: async () => (await import('./doctor/checks.ts')).redisDoctor,
   // These faults are injected by a request to the server. Their `undo` only plans the steps for the journal, before
   // `run`. The system's `undo`, further down, carries those steps out.
   requests: {

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { adviseOnLogicalSlots } from '../../../source/systems/patroni/doctor/checks.ts';
+import { adviseOnLogicalSlots } from '../../../source/systems/patroni/diagnosis/replication.ts';
 import { startPostgres } from '../../helpers/postgres-server.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { createTestFolder } from '../../helpers/temporary-folder.ts';

@@ -52,10 +52,12 @@ async function loadReplayedInspections(state: StackState, { readings }: Recordin
   }
 
   const inspections = new Map(await loadInspections(state));
-  for (const [system, { log, knownErrors = [], stopRequest, steps, loadStatementWork, countCommands }] of inspections) {
+  for (const [system, inspection] of inspections) {
+    const { log, rules = [], knownErrors = [], stopRequest, steps, loadStatementWork, countCommands } = inspection;
     const work = await loadStatementWork?.();
     const replayed: SystemInspection = {
       log,
+      rules: rules.filter((rule) => 'explains' in rule),
       knownErrors,
       ...(stopRequest && { stopRequest }),
       ...(steps && { steps }),
@@ -80,9 +82,8 @@ export async function replay(recording: Recording): Promise<Report> {
   const platform = createPlatform(recording);
   const access = systemNames.flatMap((system) =>
     (snapshot[system] ?? []).map((member) => {
-      // The search for causes would connect to the Sentinels.
-      const route = system === 'sentinel' ? { endpoint: null } : {};
-      return { member: { ...member, system }, ...route } as unknown as MemberAccess;
+      // Without an endpoint, no rule's fact is read from a server.
+      return { member: { ...member, system }, endpoint: null } as unknown as MemberAccess;
     }),
   );
   const now = () => Date.now();

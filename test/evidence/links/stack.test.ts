@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { createKnownProblemCheck } from '../../../source/evidence/inspect.ts';
 import { interruptsClients, isServerOut } from '../../../source/evidence/links/stack.ts';
+import { createKnownProblemCheck } from '../../../source/evidence/rules/input.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 

@@ -3,14 +3,17 @@ import { expect, test } from 'vitest';
 import { findAddressObstacle } from '../../../source/evidence/prerequisites/addresses.ts';
 import { judgeClocks } from '../../../source/evidence/prerequisites/clocks.ts';
 import { openContainerFiles } from '../../../source/evidence/prerequisites/container-files.ts';
-import { createPrerequisiteCheck } from '../../../source/evidence/prerequisites/prerequisites.ts';
+import { checkPrerequisites } from '../../../source/evidence/prerequisites/prerequisites.ts';
+import { InspectionFacts } from '../../../source/evidence/rules/fact-reads.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
+import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { ExaminedMember } from '../../../source/systems/clients/connection.ts';
 import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { findDifferingPort, listPrograms, measureClock } from '../../../source/systems/clients/read-prerequisites.ts';
 import type { InspectionContext, PrerequisiteReader } from '../../../source/systems/contract/diagnosis/inspection.ts';
 import { parseSettings } from '../../../source/systems/repmgr/settings.ts';
+import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { dayMs, issueCertificate } from './dated-certificates.ts';
 
 /** Runs commands on this machine. Its `getent` knows only db.example. */
@@ -118,6 +121,20 @@ test('the true offset of a clock is within the margin of its measurement', async
   expect(Math.abs((clock?.ms ?? 0) - 9_000)).toBeLessThanOrEqual(clock?.halfTripMs ?? -1);
 });
 
+/** Returns a function that inspects patroni1, and keeps its facts between calls. */
+function createCheck(reader: PrerequisiteReader, member: ExaminedMember) {
+  const snapshot = healthySnapshot();
+  const kept = new Map();
+  const unchecked = createReadFailureCollector();
+  const stack = { snapshot, report: assessSnapshot(snapshot), access: [member.access], containers: [], unchecked };
+  function check(now: number) {
+    const facts = new InspectionFacts(stack as never, kept, now);
+    const context = { ...stack, facts, members: [member], hasKnownProblem: () => false };
+    return checkPrerequisites('patroni', [reader], [member], context as unknown as InspectionContext, () => now);
+  }
+  return { check, unchecked };
+}
+
 test('facts are read every 3 minutes, and again before a certificate is called expired', async () => {
   const ca = issueCertificate('ca', [-400, 400]);
   let certificate = issueCertificate('node', [-1, 60_000 / dayMs], ca);
@@ -128,13 +145,10 @@ test('facts are read every 3 minutes, and again before a certificate is called e
     const files = { readCertificates: async () => certificate.pem, checkPrograms: async () => [] };
     return { files, certificateFiles: [{ setting: 'cert', path: '/cert', kind: 'own' }] };
   };
-  const members = [{ ...inContainer('pg1', null), details: null }];
-  const unchecked = createReadFailureCollector();
-  const context = { members, unchecked, hasKnownProblem: () => false, clustersOf: () => [] };
-  const check = createPrerequisiteCheck(() => now);
+  const { check } = createCheck(reader, { ...inContainer('patroni1', null), details: null });
   async function checkAfter(ms: number) {
     now += ms;
-    const findings = await check('patroni', [reader], members, context as unknown as InspectionContext);
+    const findings = await check(now);
     return { reads, codes: findings.map(({ code }) => code) };
   }
 
@@ -149,18 +163,14 @@ test('facts are read every 3 minutes, and again before a certificate is called e
 
 test('a program in a folder that may not be searched is listed as unchecked', async () => {
   const platform = { control: { command: async () => ({ exitCode: 0, output: 'unknown\nusable\n' }) } };
-  const members = [{ ...inContainer('pg1', null), platform: platform as unknown as Platform }];
+  const member = { ...inContainer('patroni1', null), platform: platform as unknown as Platform };
   const programs = ['/private/archive', '/bin/cp'].map((path) => ({
     path,
     setting: 'archive_command',
     consequence: 'cannot archive',
     blocksFailover: false,
   }));
-  const unchecked = createReadFailureCollector();
-  const context = { members, unchecked, hasKnownProblem: () => false, clustersOf: () => [] };
-  const check = createPrerequisiteCheck(Date.now);
-
-  const reader: PrerequisiteReader = async () => ({ programs });
-  expect(await check('patroni', [reader], members, context as unknown as InspectionContext)).toEqual([]);
+  const { check, unchecked } = createCheck(async () => ({ programs }), member);
+  expect(await check(Date.now())).toEqual([]);
   expect(unchecked.messages()).toEqual([expect.stringContaining('/private/archive')]);
 });

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { findMemberByAddress } from '../../../source/base/members.ts';
-import { stackChecks } from '../../../source/doctor/checks.ts';
 import { readDoctorFacts } from '../../../source/doctor/doctor-facts.ts';
 import { findDrill } from '../../../source/drills/plan/choose.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
@@ -10,7 +9,7 @@ import { selectFaultOffer } from '../../../source/platform/kubernetes/faults/kin
 import { toContainerDetails } from '../../../source/platform/kubernetes/pods.ts';
 import { readStatus } from '../../../source/platform/kubernetes/status/status.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import { alteredFacts } from '../../doctor/healthy.ts';
+import { alteredFacts, findingsOfCheck } from '../../doctor/healthy.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { startFakeCluster } from './fake-cluster.ts';
 import { type Contents, container, fakeNamespace, instanceOf, metadata, pod } from './objects.ts';
@@ -45,13 +44,13 @@ test("a Sentinel's configuration need not outlive its pod, where a script or an 
     stackState: async () => null,
     compose: () => Promise.reject(new Error('a cluster has no Compose file')),
   });
-  const onDocker = alteredFacts(({ sentinel }) => {
-    for (const member of sentinel) member.isConfigPersistent = false;
+  const onDocker = alteredFacts(({ containers }) => {
+    for (const details of containers) details.mounts = [];
   });
 
-  const check = stackChecks.find(({ id }) => id === 'sentinel.config-lost');
-  expect(check?.find(onDocker).map(({ level }) => level)).toEqual(['down', 'down', 'down']);
-  expect(check?.find({ ...onCluster, sentinel: onDocker.sentinel })).toEqual([]);
+  const { hasChangingAddresses = false } = onCluster;
+  expect(findingsOfCheck('sentinel.config-lost', onDocker).map(({ level }) => level)).toEqual(['down', 'down', 'down']);
+  expect(findingsOfCheck('sentinel.config-lost', { ...onDocker, hasChangingAddresses })).toEqual([]);
 });
 
 test.each([

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
-import type { CauseContext } from '../../../source/systems/contract/diagnosis/cause-search.ts';
-import { findLastingData, loneVoterSearch } from '../../../source/systems/etcd/doctor/lone-voter.ts';
+import { findLastingData, loneVoterRule } from '../../../source/systems/etcd/diagnosis/lone-voter.ts';
 import type { MemberConfig } from '../../../source/systems/find/discovery-types.ts';
+import { ruleInputOf } from '../../helpers/rules.ts';
 import * as h from '../../helpers/snapshots.ts';
 
 const peerUrl = 'http://10.9.9.9:2380';
@@ -31,9 +31,8 @@ test.each([
   expect(roots[0]?.fix).not.toContain('etcdctl');
 
   // A voter that has run may have newer keys.
-  const running = [{ access: { member: { name: 'etcd1' } }, details: null }];
-  const context = { running, memberNames: ['etcd1'], problems: roots, snapshot } as unknown as CauseContext;
-  const causes = await loneVoterSearch.find(context);
+  const input = ruleInputOf('etcd', snapshot, { 'etcd.data': { data: 'on-host', hasConfigFile: false } });
+  const causes = loneVoterRule.find?.({ ...input, problems: roots }) ?? [];
   expect(causes.some(({ risk }) => risk !== undefined)).toBe(isForced);
 });
 

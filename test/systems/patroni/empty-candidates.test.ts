@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isElectionImpossible } from '../../../source/systems/patroni/doctor/empty-candidates.ts';
+import { isElectionImpossible } from '../../../source/systems/patroni/diagnosis/empty-candidates.ts';
 
 test.each([
   ['the leader and its synchronous standby', 'a b', false, 'a b', true],

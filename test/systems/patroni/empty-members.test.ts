@@ -1,57 +1,54 @@
 import { expect, test } from 'vitest';
-import { etcdKeyRange, toBase64 } from '../../../source/systems/clients/etcd-api/gateway.ts';
-import type { CauseContext } from '../../../source/systems/contract/diagnosis/cause-search.ts';
-import { emptyCandidatesSearch } from '../../../source/systems/patroni/doctor/empty-candidates.ts';
-import { emptyClusterSearch } from '../../../source/systems/patroni/doctor/empty-cluster.ts';
-import { readClusterKey, waitingMessage } from '../../../source/systems/patroni/doctor/empty-members.ts';
-import { startHttp } from '../../drills/fake-etcd.ts';
+import { emptyCandidatesRule } from '../../../source/systems/patroni/diagnosis/empty-candidates.ts';
+import { emptyClusterRule } from '../../../source/systems/patroni/diagnosis/empty-cluster.ts';
+import { readClusterKey, waitingMessage } from '../../../source/systems/patroni/diagnosis/empty-members.ts';
+import { storeSettings } from '../../../source/systems/patroni/diagnosis/facts.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
+import { ruleInputOf } from '../../helpers/rules.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { containerWith } from '../../platform/containers.ts';
 import { accessTo } from '../fake-server.ts';
 
-test.each([
-  [{}, '', '/service/shop/sync'],
-  [{ PATRONI_CITUS_GROUP: '0' }, '', '/service/shop/0/sync'],
-  [{ PATRONI_CITUS_GROUP: '' }, 'citus: { group: 2 }', '/service/shop/2/sync'],
-  [{ PATRONI_NAMESPACE: '/db/' }, 'citus: { group: 2 }', '/db/shop/2/sync'],
-])('a member with the variables %j and the file %j has the key %s', async (env, file, key) => {
-  const etcd = await startHttp(() => ({ body: {} }));
+/** The input for a cluster whose members have these variables and this file, and whose etcd has these `keys`. */
+async function inputWith(
+  env: Record<string, string>,
+  file: string,
+  keys: Record<string, string>,
+  ...changes: h.Modifier[]
+) {
   const details = containerWith({ argv: ['patroni', '/db.yml'], env, pid: null });
   const platform = { ...(await fakeEngine([details]).connect()), readFile: async () => file };
-  const member = { platform, access: accessTo(etcd.port, 'patroni'), details };
-  const snapshot = { patroni: [{ name: 'patroni1', reading: { status: 'ok', value: { scope: 'shop' } } }] };
+  const input = ruleInputOf('patroni', h.withChanges(h.healthySnapshot(), ...changes), {
+    [storeSettings.name]: await storeSettings.read({ platform, details, access: accessTo(1, 'patroni') }, {} as never),
+    log: { lines: [{ text: waitingMessage }] },
+    ...Object.fromEntries(Object.entries(keys).map(([key, value]) => [`etcd.key ${key}`, value])),
+  });
+  return { ...input, coordinators: input.membersOf('etcd') };
+}
 
-  await readClusterKey('sync', member, { snapshot, coordinators: [member] } as unknown as CauseContext);
-  expect(etcd.requests).toEqual([{ path: '/v3/kv/range', body: etcdKeyRange(key) }]);
+test.each([
+  [{}, '', '/service/paws/sync'],
+  [{ PATRONI_CITUS_GROUP: '0' }, '', '/service/paws/0/sync'],
+  [{ PATRONI_CITUS_GROUP: '' }, 'citus: { group: 2 }', '/service/paws/2/sync'],
+  [{ PATRONI_NAMESPACE: '/db/' }, 'citus: { group: 2 }', '/db/paws/2/sync'],
+])('a member with the variables %j and the file %j has the key %s', async (env, file, key) => {
+  const input = await inputWith(env, file, { [key]: 'found' });
+  expect(input.members.map((member) => readClusterKey('sync', member, input)?.value)).toContain('found');
 });
 
 test.each([
-  ['remove', emptyClusterSearch, ['patroni1', 'patroni2', 'patroni3']],
-  ['failover', emptyCandidatesSearch, ['patroni1', 'patroni2']],
-])('the advice to run patronictl %s names the Citus group, if there is one', async (command, search, names) => {
-  const value = toBase64('{"leader":"patroni2","sync_standby":"patroni1"}');
-  const etcd = await startHttp(() => ({ body: { kvs: [{ value }] } }));
+  ['remove', emptyClusterRule, 'initialize', ['patroni1', 'patroni2', 'patroni3']],
+  ['failover', emptyCandidatesRule, 'sync', ['patroni1', 'patroni2']],
+])('the advice to run patronictl %s needs the key, and names any Citus group', async (command, rule, key, names) => {
+  const value = '{"leader":"patroni2","sync_standby":"patroni1"}';
+  const keys = { [`/service/paws/${key}`]: value, [`/service/paws/0/${key}`]: value };
   const status = { role: 'uninitialized', state: 'stopped', clusterUnlocked: true } as const;
   const emptied = names.map((name) => h.withMemberStatus('patroni', name, () => status));
-  const snapshot = h.withChanges(h.healthySnapshot(), ...emptied);
-
-  async function advise(env: Record<string, string>) {
-    const details = containerWith({ argv: ['patroni', '/db.yml'], env, pid: null });
-    const platform = { ...(await fakeEngine([details]).connect()), readFile: async () => '' };
-    const running = names.map((name) => ({ platform, details, access: { member: { name } } }));
-    const context = {
-      snapshot,
-      running,
-      memberNames: ['patroni1', 'patroni2', 'patroni3'],
-      coordinators: [{ access: accessTo(etcd.port, 'etcd') }],
-      readLog: async () => ({ lines: [{ text: waitingMessage }] }),
-    };
-    const [cause] = await search.find(context as unknown as CauseContext);
-    return cause?.fix;
-  }
+  const advise = async (env: Record<string, string>, known: Record<string, string> = keys) =>
+    rule.find?.(await inputWith(env, '', known, ...emptied))[0]?.fix;
 
   expect(await advise({ PATRONI_CITUS_GROUP: '0' })).toMatch(new RegExp(`patronictl ${command} .*--group 0`));
   expect(await advise({})).not.toContain('--group');
   expect(await advise({ PATRONI_CITUS_GROUP: '' })).not.toContain('--group');
+  expect(await advise({}, {})).toBeUndefined();
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createKnownProblemCheck } from '../../../source/evidence/inspect.ts';
+import { createKnownProblemCheck } from '../../../source/evidence/rules/input.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { primary, snapshotOf, stopped } from './servers.ts';
 

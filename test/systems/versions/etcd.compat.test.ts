@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { createReadFailureCollector } from '../../../source/systems/clients/read-failures.ts';
 import { callEtcdMember } from '../../../source/systems/etcd/actions/space.ts';
-import { readEtcdFacts, readQuota } from '../../../source/systems/etcd/doctor/examine.ts';
+import { etcdMetrics } from '../../../source/systems/etcd/diagnosis/facts.ts';
 import { parseEtcdMemberList } from '../../../source/systems/etcd/probes/responses.ts';
 import { freePort } from '../../helpers/programs.ts';
+import { readFact } from '../../helpers/rules.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { etcdRows } from './matrix.ts';
 import { membersAt, password, startEtcd } from './servers.ts';
@@ -46,16 +46,11 @@ describeRows(
       expect(verdict).toEqual({ level: 'ok', reasons: [] });
       expect(etcd).toMatchObject({ quorum: { size: 3, healthy: 3, canLose: 1 }, members: [member, member, member] });
       await stack.doctor();
-      const examined = {
-        platform: stack.dependencies.platform,
-        access: await stack.access('etcd', 'etcd1'),
-        details: null,
-      };
-      expect(await readQuota(examined.access)).toBe(2 ** 31);
-      expect(await readEtcdFacts(examined, Date.now(), createReadFailureCollector())).toMatchObject({
+      expect((await stack.untilHealthy()).snapshot.etcd?.[0]?.reading.value?.roster).toHaveLength(3);
+      expect(await readFact(etcdMetrics, await stack.access('etcd', 'etcd1'))).toMatchObject({
+        quotaBytes: 2 ** 31,
         leaderChanges: expect.any(Number),
         uptimeMs: expect.any(Number),
-        memberList: { length: 3 },
       });
     });
 

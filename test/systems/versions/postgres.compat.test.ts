@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { readPostgresParameter } from '../../../source/systems/patroni/actions/parameter.ts';
 import { cleanUpInterruptedRestore, restoreUndoStep } from '../../../source/systems/postgres/actions/restore-undo.ts';
 import { postgresClientQueries } from '../../../source/systems/postgres/clients/queries.ts';
-import { readPostgresFacts } from '../../../source/systems/postgres/doctor/facts.ts';
+import { postgresFacts } from '../../../source/systems/postgres/diagnosis/facts.ts';
 import { openMemberPostgresClient, openPostgresLedgerStore } from '../../../source/systems/postgres/drills/ledger.ts';
 import { openPostgresHeartbeat, openPostgresWriteTest } from '../../../source/systems/postgres/heartbeat.ts';
 import { readPostgresSettings } from '../../../source/systems/postgres/inspection/settings.ts';
@@ -13,6 +13,7 @@ import { findSessionBlockers } from '../../../source/systems/postgres/probes/blo
 import { joinSections } from '../../../source/systems/postgres/probes/sections.ts';
 import { openServerProbe } from '../../../source/systems/postgres/probes/server.ts';
 import { type PostgresStatusRow, statusSections } from '../../../source/systems/postgres/probes/status-query.ts';
+import { readFact } from '../../helpers/rules.ts';
 import { eventually } from '../../helpers/stack.ts';
 import { withLocalPrograms } from './local-programs.ts';
 import { postgresRows } from './matrix.ts';
@@ -92,7 +93,7 @@ describeRows(
       await runSql(port, `select pg_create_physical_replication_slot('${foreignSlot}', true)`);
       await stack.doctor();
       const access = await stack.access('patroni', 'pg1');
-      const { slots, dataChecksums } = await readPostgresFacts(access);
+      const { slots, dataChecksums } = await readFact(postgresFacts, access);
       expect(slots.find(({ name }) => name === foreignSlot)).toMatchObject({
         active: false,
         since: expect.any(Number),

@@ -1,10 +1,11 @@
 // @module-tag heavy
 import { expect, test } from 'vitest';
 import { redisClientQueries } from '../../../source/systems/redis/clients/clients.ts';
-import { readRedisFacts } from '../../../source/systems/redis/doctor/examine.ts';
+import { redisSettings } from '../../../source/systems/redis/diagnosis/facts.ts';
 import { openRedisHeartbeatConnection } from '../../../source/systems/redis/heartbeat.ts';
 import { openRedisProbe } from '../../../source/systems/redis/probes/probe.ts';
 import { freePort } from '../../helpers/programs.ts';
+import { readFact } from '../../helpers/rules.ts';
 import { redisRows } from './matrix.ts';
 import { connectRedis, sendCommand, startRedis, startReplicationSet } from './redis-servers.ts';
 import { describeRows, inLine, queryOnce, requestTimeoutMs, waitTimeoutMs, watchStack } from './watched-stack.ts';
@@ -41,9 +42,9 @@ describeRows(
       expect(sentinel).toMatchObject({ tilt: false, quorum: { size: 3, needed: 2, healthy: 3 } });
       expect((await stack.untilHealthy()).snapshot.redis?.[0]?.reading.value).toMatchObject({ version });
       await stack.doctor();
-      const { config, ...facts } = await readRedisFacts(await stack.access('redis', 'redis2'));
-      expect(facts).toMatchObject({ masterauthSet: true, requirepassSet: true });
-      expect(config).toMatchObject({
+      expect(await readFact(redisSettings, await stack.access('redis', 'redis2'))).toMatchObject({
+        masterauth: expect.stringMatching(/^#\w{64}$/),
+        requirepass: expect.stringMatching(/^#\w{64}$/),
         'replica-read-only': 'yes',
         'min-replicas-to-write': '0',
       });

@@ -3,28 +3,43 @@ import type { Level } from '../../../base/levels.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { Finding, FindingCode, FindingId, Fix } from '../../../model/finding.ts';
 import { createReason } from '../../../model/member-reasons.ts';
+import type { StackState } from '../../../model/view.ts';
 import type { DoctorFacts } from './doctor-facts.ts';
 
 export type CheckArea = 'machine' | 'containers' | SystemName;
 
-export type DoctorCheck = {
-  /** A unique id such as `sentinel.host-names`. */
-  readonly id: string;
-  readonly area: CheckArea;
-  /** A check of the machine that also applies without a container engine. */
-  readonly appliesWithoutEngine?: true;
+/** A heading under which the doctor lists findings: its own, or those of the verdict. */
+export type Check = {
+  /** A unique id that begins with the check's area, such as `sentinel.host-names`. */
+  readonly id: `${CheckArea}.${string}`;
   /** The expected condition, such as `Sentinels monitor by address`; `why` explains why it matters. */
   readonly what: string;
   readonly why: string;
-  /** How to fix the problem: one sentence, or a command on its own line. */
-  readonly fix: string;
-  /** The fix for stacks other than the shipped one, if their files and commands differ. */
-  readonly customStackFix?: string;
+  /** For a finding without a fix of its own: one sentence, or a command on its own line. */
+  readonly fix?: string;
   /** The reference for this check: a documentation page, source file or issue, or "verified by experiment". */
   readonly source: string;
-  /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
-  find(facts: DoctorFacts): readonly CheckFinding[];
+  /** Selects the verdict's findings that belong under this check. The first check that selects a finding lists it. */
+  readonly lists?: (finding: Finding, state: StackState) => boolean;
+  /** The grade of what `lists` selects. Without it, a finding is graded by its level, and explained by its code. */
+  readonly severity?: Severity;
 };
+
+export type DoctorCheck = Check & {
+  /** A check of the machine that also applies without a container engine. */
+  readonly appliesWithoutEngine?: true;
+  /** The fix for stacks other than the shipped one, if their files and commands differ. */
+  readonly customStackFix?: string;
+  /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
+  find?(facts: DoctorFacts): readonly CheckFinding[];
+};
+
+export const areaOf = ({ id }: Check): CheckArea => id.slice(0, id.indexOf('.')) as CheckArea;
+
+export const hasCode =
+  (...codes: readonly FindingCode[]) =>
+  ({ code }: Finding): boolean =>
+    codes.includes(code);
 
 /** `explains` lists the verdict's findings that this finding explains, and replaces in the doctor's output. */
 export type CheckFinding = Finding & { readonly explains?: readonly Finding[] };
@@ -49,29 +64,9 @@ export function createFinding(
   return code.startsWith('machine.') ? { ...finding, system: 'engine' } : finding;
 }
 
-/**
- * Implements a check by reusing the verdict's findings with this code, one for each member. `memberText` replaces a
- * text that names all members. A finding that the project file accepts is left out, because it is listed as a note.
- */
-export function restateVerdict(
-  { stackState }: DoctorFacts,
-  code: FindingCode,
-  severity: Severity,
-  evidence: string,
-  memberText?: string,
-): readonly CheckFinding[] {
-  const reasons =
-    stackState?.report.verdict.reasons.filter((reason) => reason.code === code && !reason.isAccepted) ?? [];
-  return reasons.flatMap((reason) => {
-    const { text, member = null, members = [member] } = reason;
-    return members.map((name) =>
-      createFinding(code, severity, name, memberText ? `${name} ${memberText}` : text, evidence),
-    );
-  });
-}
-
 /** A finding and its check, as `doctor --json` prints them. */
-export type DoctorEntry = Pick<DoctorCheck, 'area' | 'what' | 'why' | 'source'> & {
+export type DoctorEntry = Pick<Check, 'what' | 'why' | 'source'> & {
+  readonly area: CheckArea;
   readonly check: string;
   /** The codes of the verdict's findings that the entry stands for. */
   readonly codes: readonly FindingCode[];

@@ -1,12 +1,11 @@
 import type { Problem } from '../../../base/errors.ts';
 import type { SslMode } from '../../../base/ssl-modes.ts';
-import type { TypesBySystem } from '../../../base/system-types.ts';
-import type { SystemName } from '../../../base/topology.ts';
 import type { Report } from '../../../model/report.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import type { ComposeFile } from '../../../platform/compose/compose-file.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { EngineFacts } from '../../../platform/diagnostics.ts';
+import type { FactValues } from './facts.ts';
 
 /** The input of all doctor checks. Facts that could not be read are null or empty, and are listed in `readFailures`. */
 export type DoctorFacts = {
@@ -34,8 +33,10 @@ export type DoctorFacts = {
   readonly lacksEngineCli?: true;
   /** A member gets another address whenever it is replaced. */
   readonly hasChangingAddresses?: boolean;
+  /** What the systems' checks have asked for. */
+  readonly memberFacts: FactValues;
   readonly readFailures: readonly string[];
-} & MemberFactsBySystem;
+};
 
 /** A connection to a member that leaves this machine without verifying the server. */
 export type UnverifiedConnection = {
@@ -46,11 +47,6 @@ export type UnverifiedConnection = {
   readonly mode: SslMode | null;
   readonly hasPassword: boolean;
 };
-
-type MemberFactsOf<S> = S extends { readonly doctorFacts: infer Facts } ? Facts : never;
-
-/** For each system, the facts of every member that was queried. */
-export type MemberFactsBySystem = { readonly [Kind in SystemName]: readonly MemberFactsOf<TypesBySystem[Kind]>[] };
 
 /** Facts about this machine. A value is null if it cannot be read here. */
 export type MachineFacts = {

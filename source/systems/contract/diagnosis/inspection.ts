@@ -11,13 +11,19 @@ import type { ContainerDetails } from '../../../platform/container.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { CrashCause } from '../../advice/restart-causes.ts';
 import type { ExaminedMember } from '../../clients/connection.ts';
-import type { ReadFailureCollector } from '../../clients/read-failures.ts';
+import type { FactReads, PolledStack } from './facts.ts';
 import type { LinkAttempt, LinkCheck, MemberLink } from './links.ts';
 import type { Prerequisites } from './prerequisites.ts';
+import type { Rule } from './rule.ts';
 import type { CommandCounts, StatementWork } from './work.ts';
 
 /** How a system is inspected: checks that are too expensive for every poll. None of them changes anything. */
 export type SystemInspection = {
+  /** The system's problems that polling does not show, and the doctor's checks. */
+  readonly rules?: readonly Rule[];
+  /** The id of the doctor's check that lists the system's other findings, unless it is `SYSTEM.inspection`. */
+  readonly verdictCheckId?: `${SystemName}.${string}`;
+  /** Lists the entry points to probe, and the limits. */
   inspect?(context: InspectionContext): Promise<SystemFindings>;
   /** Each is called for every running member, even one that does not respond. One that fails does not affect the others. */
   readonly prerequisites?: readonly PrerequisiteReader[];
@@ -66,18 +72,12 @@ export type SystemInspection = {
   readonly log: LogRules;
 };
 
-/** The input of an inspection. Its `StackState` comes from polling alone, without the results of earlier inspections. */
-export type InspectionContext = StackState & {
-  readonly platform: Platform;
-  readonly access: readonly MemberAccess[];
-  /** The stack's containers, including those of its applications. */
-  readonly containers: readonly ContainerDetails[];
+/** The input of an inspection. */
+export type InspectionContext = PolledStack & {
   /** The containers of all stacks on the engine. */
   readonly allContainers?: readonly ContainerDetails[];
   /** The applications' logins from the project file. */
   readonly logins: readonly DeclaredLogin[];
-  /** False if the user has turned the probes of entry points off. */
-  readonly probesClients?: boolean;
   /** The system's members that responded to the last poll, even if with an error. */
   readonly members: readonly ExaminedMember[];
   readonly clustersOf: <Name extends SystemName>(system: Name) => readonly ReportsBySystem[Name][];
@@ -85,13 +85,7 @@ export type InspectionContext = StackState & {
   readonly inspections: ReadonlyMap<SystemName, SystemInspection>;
   /** Whether polling has already found a problem with a member, so that probing it would only add to its log. */
   readonly hasKnownProblem: (system: SystemName, member: string) => boolean;
-  /**
-   * Whether this inspection runs the expensive checks for failover obstacles. It is false for a while after none was
-   * found.
-   */
-  readonly checksCandidates: boolean;
-  /** Collects what could not be checked, and why. */
-  readonly unchecked: ReadFailureCollector;
+  readonly facts: FactReads;
 };
 
 /** @throws StackError */

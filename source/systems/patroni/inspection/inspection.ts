@@ -4,7 +4,12 @@ import type { SystemInspection } from '../../contract/diagnosis/inspection.ts';
 import { loadPostgresInspection } from '../../postgres/index.ts';
 import { fetchPatroniJson } from '../actions/rest.ts';
 import { readPatroniDataDirectory } from '../data.ts';
-import { patroniStreamCauses } from '../doctor/checks-streams.ts';
+import { emptyCandidatesRule } from '../diagnosis/empty-candidates.ts';
+import { emptyClusterRule } from '../diagnosis/empty-cluster.ts';
+import { etcdApiRule } from '../diagnosis/etcd-api.ts';
+import { etcdAddressRule, leaderAddressRule, sharedNameRule } from '../diagnosis/identity.ts';
+import { patroniStreamCauses, replicationRules } from '../diagnosis/replication.ts';
+import { settingRules } from '../diagnosis/settings.ts';
 import { hasNofailoverTag } from '../failover-candidates.ts';
 import { readPatroniPrerequisites } from './prerequisites.ts';
 
@@ -33,6 +38,17 @@ const either = (first: RegExp, ...others: readonly RegExp[]): RegExp =>
 
 export const patroniInspection: SystemInspection = {
   ...postgresInspection,
+  rules: [
+    ...settingRules,
+    ...replicationRules,
+    sharedNameRule,
+    emptyClusterRule,
+    emptyCandidatesRule,
+    etcdApiRule,
+    etcdAddressRule,
+    leaderAddressRule,
+  ],
+  verdictCheckId: 'patroni.writes',
   prerequisites: [...postgresInspection.prerequisites, readPatroniPrerequisites],
   dataDirectory: readPatroniDataDirectory,
   needsDiskForWrites: true,

@@ -6,7 +6,6 @@
 
 import { StackError } from '../../../base/errors.ts';
 import { plural } from '../../../base/format.ts';
-import type { Finding } from '../../../model/finding.ts';
 import { judgeLimit } from '../../../model/limits.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import type { ExaminedMember } from '../../clients/connection.ts';
@@ -253,7 +252,13 @@ async function inspectLeader(
     context.unchecked.add(`${plural(entryPoints.length - maxLogins, 'more login')} of ${member}: too many to probe`);
 
   const acceptedClients = clients.filter((client) => findClientRejection(client, facts) === null);
-  const obstacles = await inspectStandbys(system, candidates(member, context), acceptedClients, context);
+  const candidateNames = candidates(member, context);
+  const successors = context.members
+    .map((other) => other.access.member)
+    .filter(({ name }) => candidateNames.includes(name));
+  const obstacles = await context.facts.judge((read) =>
+    successors.flatMap((standby) => findCandidateObstacle(standby, acceptedClients, read)),
+  );
   const findings = [
     ...obstacles,
     ...judgeArchiving(system, member, facts.archiveBacklog),
@@ -362,28 +367,6 @@ function explainExpiryOrRethrow(error: unknown, login: Login, catalogLogins: rea
   const isExpired = catalogLogins.find(isSameLogin(login))?.isExpired;
   if (isRejected && isExpired) return probeFailed(`the password has expired for role "${login.role}"`);
   throw error;
-}
-
-/** Finds what would keep each of the named standbys from serving the primary's `clients` after a promotion. */
-async function inspectStandbys(
-  system: PostgresSystemName,
-  names: readonly string[],
-  clients: readonly RemoteClient[],
-  { members, checksCandidates, unchecked }: InspectionContext,
-): Promise<readonly Finding[]> {
-  if (!checksCandidates) return [];
-
-  const candidates = members.filter(({ access }) => names.includes(access.member.name));
-  const obstacles = await Promise.all(
-    candidates.map(({ access }) =>
-      unchecked.attempt(
-        `whether ${access.member.name} could take over`,
-        () => findCandidateObstacle(system, access, clients),
-        probeTimeoutMs,
-      ),
-    ),
-  );
-  return obstacles.filter((obstacle) => obstacle !== null);
 }
 
 /**

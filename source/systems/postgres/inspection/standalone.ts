@@ -1,6 +1,15 @@
 import type { PrerequisiteReader, SystemInspection } from '../../contract/diagnosis/inspection.ts';
 import { findConfiguredDataDirectory } from '../data.ts';
-import { plainStreamFixes, streamCauses } from '../doctor/streams.ts';
+import { pausedReplayRule } from '../diagnosis/paused-replay.ts';
+import { promotedStandbyRule } from '../diagnosis/promoted-standby.ts';
+import {
+  createArchiveCheck,
+  createSlotCheck,
+  createStreamCheck,
+  plainStreamFixes,
+  streamCauses,
+} from '../diagnosis/shared.ts';
+import { adviseOnManagedSlot } from '../rows.ts';
 import { createPostgresInspection, postgresLogRules } from './inspection.ts';
 import { readServerPrerequisites } from './prerequisites.ts';
 
@@ -27,6 +36,13 @@ export const postgresInspection: SystemInspection = {
         .filter((name) => name !== primary && canTakeOver(name) && !hasKnownProblem('postgres', name));
     },
   }),
+  rules: [
+    createStreamCheck('postgres', 'postgres.not-streaming'),
+    createSlotCheck('postgres', ({ status }) => ({ howToDrop: ({ name }) => adviseOnManagedSlot(status, name) })),
+    createArchiveCheck('postgres'),
+    pausedReplayRule,
+    promotedStandbyRule,
+  ],
   // The log line of a requested stop. Exit code 0 may also come from recovery_target_action = shutdown.
   stopRequest: /received \w+ shutdown request/,
   log: {

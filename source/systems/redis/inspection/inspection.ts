@@ -1,10 +1,6 @@
-/**
- * The checks that are too expensive for every poll. They return entry points (a login with a function that probes it),
- * gauges (usage against a limit) and findings. If a check fails, `unchecked.attempt` notes that and returns null.
- */
+/** Lists what an inspection needs of Redis: its rules, entry points, limits and log patterns. */
 
-import { numberOrZero, stringOrEmpty } from '../../../base/fields.ts';
-import type { Finding } from '../../../model/finding.ts';
+import { numberOrZero } from '../../../base/fields.ts';
 import { judgeLimit } from '../../../model/limits.ts';
 import type { ExaminedMember } from '../../clients/connection.ts';
 import {
@@ -12,31 +8,31 @@ import {
   type Gauge,
   type InspectionContext,
   notProbed,
-  probeTimeoutMs,
-  type SystemFindings,
   type SystemInspection,
 } from '../../contract/diagnosis/inspection.ts';
 import { readMemberConfig } from '../../find/config.ts';
 import { findRedisDataDirectory } from '../data.ts';
+import { dataLossRules } from '../diagnosis/data.ts';
+import { type Fields, redisInfo } from '../diagnosis/facts.ts';
+import { loginRules } from '../diagnosis/logins.ts';
+import { promotionRules, usedMemoryOf } from '../diagnosis/promotion.ts';
+import { linkCauses, repeatedResyncs, replicationRules } from '../diagnosis/replication.ts';
+import { startRules } from '../diagnosis/start.ts';
 import { redisDiscovery } from '../discovery.ts';
-import { linkCauses, linkRestoredPattern } from '../doctor/checks-links.ts';
-import type { PasswordUse } from '../masterauth.ts';
-import { parseInfoReply } from '../probes/client.ts';
-import { withRedisReader } from '../probes/reader.ts';
 import { inspectQueues } from '../queues/observe.ts';
 import { raiseMaxClients } from '../rows.ts';
-import { findCandidateObstacle } from './candidates.ts';
 import { knownRedisErrors, probeRedisAsClient } from './client-probe.ts';
 import { countRedisCommands } from './command-counts.ts';
 import { droppedClientRules } from './dropped-clients.ts';
 import { checkRedisLink, listPeerLinks } from './link.ts';
-import { listMasterauthNotes, readPasswordUse, readRedisPrerequisites } from './prerequisites.ts';
-import { findRepeatedResyncs, judgeTransfer, repeatedResyncs } from './resynchronisation.ts';
+import { readRedisPrerequisites } from './prerequisites.ts';
 import { readMemberSettings, readRedisSettings } from './settings.ts';
 
 export const redisInspection: SystemInspection = {
+  rules: [...loginRules, ...dataLossRules, ...promotionRules, ...replicationRules, ...startRules],
+  verdictCheckId: 'redis.writes',
   async inspect(context) {
-    const { clustersOf, members, unchecked } = context;
+    const { clustersOf, members, facts } = context;
     const masters = clustersOf('redis').map(({ master }) => master);
     const entryPoints = members
       .filter(({ access }) => masters.includes(access.member.name))
@@ -49,24 +45,13 @@ export const redisInspection: SystemInspection = {
           probe: () => probeRedisAsClient(access, 'writes'),
         }),
       );
-    const queueFindings = inspectQueues(listQueueServers(context), context);
-    const results = await Promise.all(
-      members.map((member) =>
-        unchecked.attempt(
-          `the limits of ${member.access.member.name}`,
-          () => inspectServer(member, context),
-          probeTimeoutMs,
-        ),
+    const [findings, gauges] = await Promise.all([
+      inspectQueues(listQueueServers(context), context),
+      facts.settle((read) =>
+        members.flatMap(({ access }) => buildGauges(access.member.name, read(redisInfo, access.member))),
       ),
-    );
-    const passwordUses = results.flatMap((result) => result?.passwordUse ?? []);
-    const notes = listMasterauthNotes(passwordUses, context);
-
-    return {
-      entryPoints,
-      gauges: results.flatMap((result) => result?.gauges ?? []),
-      findings: [...results.flatMap((result) => result?.findings ?? []), ...notes, ...(await queueFindings)],
-    };
+    ]);
+    return { entryPoints, gauges, findings };
   },
   prerequisites: [readRedisPrerequisites],
   listCandidates({ snapshot }) {
@@ -101,7 +86,7 @@ export const redisInspection: SystemInspection = {
   log: {
     ...droppedClientRules,
     unrelated: /TCP backlog setting/,
-    recovered: linkRestoredPattern,
+    recovered: /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/,
     knownCauses: linkCauses,
     noise: /CONFIG REWRITE executed|WARNING Memory overcommit|Transparent Huge Pages/,
     machinery: /MASTER|PRIMARY|SYNC|replica|AOF|RDB|saving|fork/,
@@ -131,63 +116,23 @@ function listQueueServers({
     });
 }
 
-type ServerFindings = SystemFindings & { readonly passwordUse: PasswordUse | null };
+function buildGauges(member: string, info: Fields | null): readonly Gauge[] {
+  if (info === null) return [];
 
-const inspectServer = ({ access, details }: ExaminedMember, context: InspectionContext): Promise<ServerFindings> =>
-  withRedisReader(access, async (reader) => {
-    const member = access.member.name;
-    const [reply] = await reader.send(['info']);
-    const info = parseInfoReply(stringOrEmpty(reply));
-    const findings: Finding[] = [];
-
-    const isCandidate = info.get('role') === 'slave' && info.get('slave_priority') !== '0';
-    if (isCandidate && context.checksCandidates && context.snapshot.sentinel?.length) {
-      const findObstacle = () =>
-        findCandidateObstacle({ member, reader, info, ...findPeers(member, context) }, context);
-      const obstacle = await context.unchecked.attempt(`whether ${member} can be promoted`, findObstacle);
-      if (obstacle !== null) findings.push(obstacle);
-    }
-
-    findings.push(...judgeTransfer(member, info));
-
-    // For a member with a container, repeated resynchronisations are found in its log instead.
-    if (details === null) {
-      const findResyncs = () => findRepeatedResyncs(reader, member, info, context);
-      const resyncFindings = await context.unchecked.attempt(`the resynchronisations of ${member}`, findResyncs);
-      if (resyncFindings !== null) findings.push(...resyncFindings);
-    }
-
-    // A missing masterauth matters only if Sentinels can turn this node into a replica.
-    const readsPasswords = context.snapshot.sentinel?.length && !context.hasKnownProblem('redis', member);
-    const passwordUse = readsPasswords ? await readPasswordUse(reader, member) : null;
-    return { gauges: buildGauges(member, info), findings, passwordUse };
-  });
-
-function findPeers(member: string, { clustersOf, members }: InspectionContext) {
-  const memberCluster = clustersOf('redis').find((cluster) => cluster.members.some(({ name }) => name === member));
-  return {
-    master: members.find(({ access }) => access.member.name === memberCluster?.master)?.access ?? null,
-    otherReplicas: memberCluster?.members.filter(({ name, link }) => name !== member && link === 'up').length ?? 0,
-  };
-}
-
-function buildGauges(member: string, info: ReadonlyMap<string, string>): readonly Gauge[] {
-  const infoNumber = (name: string): number => numberOrZero(info.get(name));
-  const maxClients = infoNumber('maxclients');
-  const maxMemory = infoNumber('maxmemory');
+  const maxMemory = numberOrZero(info.maxmemory);
   const clients: Gauge = {
     member,
     name: 'client connections (maxclients)',
     unit: 'count',
-    used: infoNumber('connected_clients'),
-    limit: maxClients || null,
+    used: numberOrZero(info.connected_clients),
+    limit: numberOrZero(info.maxclients) || null,
     judge: judgeLimit('has reached maxclients', raiseMaxClients),
   };
-  const used = infoNumber('used_memory') - infoNumber('mem_not_counted_for_evict');
+  const used = usedMemoryOf(info);
 
   // Only a gauge with a `judge` can lead to a finding. A cache that evicts is meant to be full, a replica ignores the
   // limit, and polling reports a master above it.
-  const willReject = info.get('maxmemory_policy') === 'noeviction' && info.get('role') === 'master' && used < maxMemory;
+  const willReject = info.maxmemory_policy === 'noeviction' && info.role === 'master' && used < maxMemory;
   const judge = judgeLimit('rejects writes', 'Raise maxmemory; `redis-cli --memkeys` shows what uses the memory.');
   const memory: Gauge = { member, name: 'memory (maxmemory)', unit: 'bytes', used, limit: maxMemory || null };
   return [clients, willReject ? { ...memory, judge } : memory];

@@ -5,9 +5,7 @@
  * In a `LinkAttempt`, `settings` are the client's, and `error` is what the client has logged, if anything.
  */
 
-import { createHash } from 'node:crypto';
 import { StackError } from '../../../base/errors.ts';
-import { arrayOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import { findMemberByAddress } from '../../../base/members.ts';
 import { nameSetting } from '../../../config/clients/settings.ts';
 import type { LinkProblem } from '../../../model/link.ts';
@@ -20,9 +18,9 @@ import {
   type MemberLink,
   nameServerPassword,
 } from '../../contract/diagnosis/links.ts';
+import { hashPassword, readSettings, readUsers } from '../diagnosis/facts.ts';
 import { withRedisReader } from '../probes/reader.ts';
 import { listStaleAddresses } from '../shards.ts';
-import { readUsers } from './users.ts';
 
 /** What the server tells about itself. `users` and `databases` are absent if it could not be asked. */
 type ServerFacts = {
@@ -49,8 +47,7 @@ async function readFacts({ server, error: clientError }: LinkAttempt): Promise<S
   try {
     return await withRedisReader(server.access, async (reader) => {
       const users = await readUsers(reader);
-      const replies = await reader.send(['config', 'get', 'protected-mode'], ['config', 'get', 'databases']);
-      const [mode, databases] = replies.map((reply) => stringOrEmpty(arrayOrEmpty(reply)[1]));
+      const { 'protected-mode': mode, databases } = await readSettings(reader);
       return {
         users,
         // The server has admitted paws-top, so only the client's error shows that the mode applies to it.
@@ -118,8 +115,7 @@ function checkLogin({ settings, server, error }: LinkAttempt, { users }: ServerF
   }
 
   // Without a password or rules to compare, the client's error decides.
-  const matchesHash =
-    password === null ? undefined : rules?.includes(`#${createHash('sha256').update(password).digest('hex')}`);
+  const matchesHash = password === null ? undefined : rules?.includes(hashPassword(password));
   const isPasswordAccepted = matchesHash ?? !isRejected;
   if (isPasswordAccepted) return null;
 

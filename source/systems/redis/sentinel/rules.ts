@@ -279,8 +279,6 @@ function disagreementReasons(current: readonly MasterView[]): readonly Finding[]
   return [degraded('sentinel.leader-disagreement', `Sentinels disagree on the master: ${descriptions.join('; ')}`)];
 }
 
-export const tiltText = 'entered TILT mode, which suspends failovers for at least 30 s';
-
 /** Reports problems with the master or with the Sentinels themselves, according to the responding Sentinels. */
 function masterReasons(
   current: readonly MasterView[],
@@ -300,7 +298,7 @@ function masterReasons(
   const reasons: Finding[] = [];
   const add = (code: FindingCode, text: string) => reasons.push(degraded(code, text));
   if (tilted.length > 0) {
-    const text = `${formatList(tilted)} ${tiltText}`;
+    const text = `${formatList(tilted)} entered TILT mode, which suspends failovers for at least 30 s`;
     reasons.push({ ...degraded('sentinel.tilt', text), members: tilted });
   }
   if (withoutMaster.length > 0) add('sentinel.not-monitoring', `${withVerb(withoutMaster, 'monitor')} no master`);

@@ -4,7 +4,6 @@ import { splitRedisByMaster } from '../clusters.ts';
 import { sentinelDiscovery } from '../discovery.ts';
 import { sentinelPeerReports } from '../pane.ts';
 import { diffSentinelReports, interpretSentinelFact } from './changes.ts';
-import type { SentinelFacts } from './examine.ts';
 import { assessSentinel, listReportedMasters, type SentinelConsensus } from './rules.ts';
 import type { SentinelProbeResult, SentinelReport } from './types.ts';
 
@@ -12,7 +11,6 @@ type Sentinel = {
   probeResults: { sentinel: SentinelProbeResult };
   report: SentinelReport;
   shared: SentinelConsensus;
-  doctorFacts: SentinelFacts;
 };
 
 // Gives Sentinel its key in the types of snapshots and reports.
@@ -51,7 +49,6 @@ export const sentinel: System<Sentinel> = {
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
   reportingDelay: { ms: 3_000 },
   inspection: async () => (await import('../inspection/sentinel.ts')).sentinelInspection,
-  doctor: async () => (await import('./checks.ts')).sentinelDoctor,
   // The faults that a drill injects by sending commands. `undo` only lists the steps to run if `run` is interrupted.
   requests: {
     'sentinel-failover': {

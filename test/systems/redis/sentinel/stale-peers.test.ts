@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { assessSnapshot } from '../../../../source/stack/assess.ts';
-import { sentinelQuorumChecks } from '../../../../source/systems/redis/sentinel/checks-votes.ts';
-import { alteredFacts } from '../../../doctor/healthy.ts';
+import { voteRules } from '../../../../source/systems/redis/sentinel/diagnosis/votes.ts';
+import { ruleInputOf } from '../../../helpers/rules.ts';
 import { healthySnapshot, type Modifier, stopped, withChanges, withMemberStatus } from '../../../helpers/snapshots.ts';
 
 const remembers = (count: number, { network = '172.28.4', sdown = true } = {}): Modifier =>
@@ -40,12 +40,8 @@ test.each([
 });
 
 test('the doctor does not adjust the quorum to Sentinels that are gone', () => {
-  const facts = alteredFacts(({ sentinel }) => {
-    for (const monitor of sentinel.find(({ member }) => member === 'sentinel2')?.monitors ?? [])
-      Object.assign(monitor, { name: assessSnapshot(healthySnapshot()).redis?.masterName, voters: 7 });
-  });
-  const snapshot = withChanges(healthySnapshot(), remembers(4));
-  const stackState = { snapshot, report: assessSnapshot(snapshot) };
-  expect(sentinelQuorumChecks.flatMap((check) => check.find(facts))).not.toEqual([]);
-  expect(sentinelQuorumChecks.flatMap((check) => check.find({ ...facts, stackState }))).toEqual([]);
+  const findings = (change: Modifier) =>
+    voteRules.flatMap((rule) => rule.find?.(ruleInputOf('sentinel', change(healthySnapshot()))));
+  expect(findings(remembers(4, { sdown: false }))).not.toEqual([]);
+  expect(findings(remembers(4))).toEqual([]);
 });
