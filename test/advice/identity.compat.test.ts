@@ -1,3 +1,4 @@
+// @module-tag serial
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { createSuiteFolder } from '../helpers/temporary-folder.ts';

@@ -1,3 +1,4 @@
+/** What counts as proof of an application's work, on one PostgreSQL server that is a plain process. */
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';

@@ -1,3 +1,4 @@
+/** An application on PostgreSQL that stores orders, correctly or with one deliberate bug. */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';
 import pg from 'pg';

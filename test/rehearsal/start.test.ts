@@ -1,3 +1,4 @@
+/** What a rehearsal sends before its trials, to small servers on loopback. */
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { sendAppRequest } from '../../source/application/app.ts';

@@ -1,3 +1,4 @@
+/** A cloned repository, whose project file names a listener wherever it can. Every secret begins with the same mark. */
 import { existsSync, globSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+/** Commands in the folder of a small project, beside a larger one with the same services, and beside plain containers. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';

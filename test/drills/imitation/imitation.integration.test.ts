@@ -1,3 +1,4 @@
+// @module-tag serial
 import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+/** What a server and its other clients notice of the monitoring connections. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { openPostgresProbe } from '../../../source/systems/postgres/probes/probe.ts';

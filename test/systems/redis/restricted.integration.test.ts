@@ -1,3 +1,4 @@
+/** Imitates what ElastiCache and ACLs refuse. No real service is involved. */
 import { connect, createServer } from 'node:net';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';

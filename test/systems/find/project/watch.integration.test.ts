@@ -1,3 +1,4 @@
+/** Watches an ordinary project while `docker compose` changes it. Each test continues from the previous one. */
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
