@@ -55,12 +55,12 @@ export async function startInOrder(
   context: StartContext & Pick<ActionRunContext, 'acceptedDangers'>,
   verb: ResumingVerb,
   names: readonly string[],
-  leaders: readonly string[] = [],
+  leaders?: readonly string[],
 ): Promise<void> {
   const { dependencies, log, signal, acceptedDangers = [] } = context;
   await assertNoUnfinishedRestore(dependencies.env, dependencies.project, dependencies.platform.address);
   const proven = await orderContainers(dependencies, names);
-  const leader = leaders.find((name) => proven.candidates.includes(name));
+  const leader = leaders?.find((name) => proven.candidates.includes(name));
   const { stages, dangers, overwritten, damagedFiles, journal } =
     leader === undefined ? proven : await orderContainers(dependencies, names, leader);
   // The order has been read again since the guard judged it, so it may have a new danger. For example, a failed read
@@ -68,9 +68,16 @@ export async function startInOrder(
   const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
   if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
 
-  const { saveBeforeStart, toTaskContext } = await import('./snapshots/before-start.ts');
+  const { saveBeforeLoad, saveBeforeStart, toTaskContext } = await import('./snapshots/before-start.ts');
   // `leaders` come from a snapshot, which has that data already.
-  if (overwritten.length > 0 && leaders.length === 0) await saveBeforeStart(context, overwritten, damagedFiles);
+  if (leaders === undefined && verb === 'start') {
+    const starts = await describeStarts(dependencies, names);
+    await saveBeforeLoad(
+      context,
+      starts.flatMap(({ unproven = [] }) => unproven),
+    );
+  }
+  if (!leaders?.length) await saveBeforeStart(context, overwritten, damagedFiles);
 
   const rows = dependencies.stackState()?.report.containers ?? [];
   async function resume(containers: readonly string[]): Promise<void> {

@@ -28,7 +28,8 @@ type Start = {
   readLastRun(): Promise<LastRun | null>;
 };
 
-export type StartRisks = Required<Pick<StackChange, 'dangers' | 'doubts'>>;
+/** `isUnproven`: the start may ignore a part of the stored data, which must therefore be saved first. */
+export type StartRisks = Required<Pick<StackChange, 'dangers' | 'doubts'>> & { readonly isUnproven?: true };
 
 export const maxReadBytes = 8 * 1_024 * 1_024;
 export const noRisks: StartRisks = { dangers: [], doubts: [] };
@@ -53,6 +54,7 @@ export async function checkForIgnoredData(start: Start): Promise<StartRisks> {
   try {
     const ignored = await findIgnoredData(setup, read, start.readLastRun);
     if (ignored === null) return noRisks;
+    if (ignored === 'unproven') return { ...noRisks, isUnproven: true };
     if ('doubt' in ignored) return describeDoubt(name, ignored.doubt);
 
     const { loss } = ignored;
@@ -89,9 +91,9 @@ export async function describeStarts(
   const changes = started.map(async (details): Promise<StackChange> => {
     // `reads.platform` retries a failed read. One that fails twice is a danger, whatever the check has concluded.
     const reads = checkReads(dependencies.platform);
-    const risks = await checkContainerForIgnoredData(reads.platform, details);
+    const { isUnproven, ...risks } = await checkContainerForIgnoredData(reads.platform, details);
     const failure = reads.failure();
-    if (failure === null) return { containers: [], ...risks };
+    if (failure === null) return { containers: [], ...risks, unproven: isUnproven ? [details.container.name] : [] };
     return { containers: [], dangers: [describeFailedRead(displayName(details.container), failure)] };
   });
   return Promise.all(changes);

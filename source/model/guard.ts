@@ -101,6 +101,8 @@ export type StackChange = {
   readonly dangers?: readonly Danger[];
   /** What could not be checked about such a start. */
   readonly doubts?: readonly DataDoubt[];
+  /** The containers whose start may ignore a part of their stored data. The caller saves that data first. */
+  readonly unproven?: readonly string[];
   /** A leader among the `containers` hands its role over first, if another member can take it. */
   readonly switchesOverFirst?: boolean;
   /** The user takes the whole stack down. */

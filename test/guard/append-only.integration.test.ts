@@ -169,6 +169,25 @@ test('an append-only file that is older than the snapshot needs consent only if 
   await expectRefusal(project);
 });
 
+test('a write that only the snapshot has, and that changes no key name, is saved before the start', async () => {
+  const project = await startWithKey({ image, command: 'redis-server --appendonly yes' });
+  await send(project, 'incr', 'order');
+  setAppendOnly(project, 'no');
+  await start(project);
+  await ageLog(project);
+  await send(project, 'incr', 'order');
+  await project.compose('down');
+  setAppendOnly(project, 'yes');
+
+  const { code, stderr } = await project.paws('up .');
+  expect(code, stderr).toBe(0);
+  expect(await send(project, 'get', 'order')).toBe('43');
+  const [restore = ''] = /snapshot restore before-load-\S+/.exec(stderr) ?? [];
+  expect(await project.paws(`${restore} --yes`)).toMatchObject({ code: 0 });
+  setAppendOnly(project, 'no');
+  await expectQuietStart(project, '44');
+});
+
 test('down remembers whether the last run wrote an append-only file that is too long to compare', async () => {
   const project = await startWithKey({ image, command: 'redis-server --appendonly yes' });
   await send(project, 'eval', "redis.call('set', 'long', string.rep('x', 9e6))", '0');

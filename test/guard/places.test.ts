@@ -484,7 +484,8 @@ const logOf = (base: string, commands: string): Stored => ({
 
 async function judgeStart(server: Server, awaitsBuild = false): Promise<string> {
   const change = { container: 'next', kind: 'create', outcome: 'runs' } as const;
-  const { dangers, doubts } = await checkPlannedStart(platform, define(server), change, { awaitsBuild });
+  const { dangers, doubts, isUnproven } = await checkPlannedStart(platform, define(server), change, { awaitsBuild });
+  if (isUnproven) return 'copy';
   return [...dangers.map(() => 'danger'), ...doubts.map(() => 'doubt')].join() || 'safe';
 }
 
@@ -495,15 +496,15 @@ test.each<[string, string, Server, Stored]>([
   ['a newer log', 'safe', withLog, { ...withKey, ...logOf('', '') }],
   ['the log of Redis 6', 'safe', withLog, { ...withKey, 'appendonly.aof': '' }],
   ['a stale log of Redis 6', 'danger', withLog, { 'appendonly.aof': '', ...withKey }],
-  ['an older log that begins with the key', 'safe', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
-  ['an older log that sets the key', 'safe', withLog, { ...logOf('', setTo('b')), ...withKey }],
+  ['an older log that begins with the key', 'copy', withLog, { ...logOf(withKey['dump.rdb'], ''), ...withKey }],
+  ['an older log that sets the key', 'copy', withLog, { ...logOf('', setTo('b')), ...withKey }],
   ['an older log of another key', 'danger', withLog, { ...logOf('', '$2\r\nab\r\n'), ...withKey }],
   ['an older log of another value', 'danger', withLog, { ...logOf('', setTo('c')), ...withKey }],
-  ['an older log that computes the value', 'safe', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
-  ['a long older log', 'doubt', withLog, { ...logOf('', '…'), ...withKey }],
-  ['an unknown type', 'doubt', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
-  ['a name that is cut off', 'doubt', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
-  ['a compressible name', 'doubt', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) }],
+  ['an older log that computes the value', 'copy', withLog, { ...logOf('', setTo('c', 'MODULE.SET')), ...withKey }],
+  ['a long older log', 'copy', withLog, { ...logOf('', '…'), ...withKey }],
+  ['an unknown type', 'copy', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\x63\x01a') }],
+  ['a name that is cut off', 'copy', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf('\0\x14a') }],
+  ['a compressible name', 'copy', withLog, { ...logOf('', ''), 'dump.rdb': snapshotOf(`\0\x20${'a'.repeat(32)}\0`) }],
   ['a master', 'safe', redisWith('appendonly yes\nreplicaof main 6379'), withKey],
   ['snapshots alone', 'safe', redis, withKey],
   ['unreadable settings', 'doubt', unreadable, withKey],

@@ -72,9 +72,9 @@ export async function executeChanges(
   try {
     for (const change of confirmed) await makeImages(change, progress);
     for (const [index, planned] of confirmed.entries()) {
-      const change = hasWork ? await recheck(planned, execution) : planned;
+      const { change, unproven } = hasWork ? await recheck(planned, execution) : { change: planned, unproven: [] };
       await assertNoUnfinishedRestore(change.engine.env, change.plan.project, change.engine.platform.address);
-      await saveOverwritten(change, execution);
+      await saveEndangeredData({ change, unproven }, execution);
       if (mover !== undefined) await moveLeadersAway(change, mover, progress);
       await execution.makeWay?.(change);
 
@@ -97,20 +97,25 @@ export async function executeChanges(
   }
 }
 
-async function saveOverwritten(
-  { facts, plan }: PreparedChange,
+/** `unproven` has the containers whose start may ignore a part of their stored data. */
+type GuardedChange = { readonly change: PreparedChange; readonly unproven: readonly string[] };
+
+async function saveEndangeredData(
+  { change: { facts, plan }, unproven }: GuardedChange,
   { progress, openDependencies, isAccepted }: Execution,
 ): Promise<void> {
-  const containers = facts.order?.overwritten ?? [];
-  if (containers.length === 0) return;
-  const { saveBeforeStart } = await import('../snapshots/before-start.ts');
+  const overwritten = facts.order?.overwritten ?? [];
+  if (overwritten.length + unproven.length === 0) return;
+  const { saveBeforeLoad, saveBeforeStart } = await import('../snapshots/before-start.ts');
   const { dependencies, close } = await openDependencies(plan.project);
   const { signal = new AbortController().signal, report = progress.note } = progress;
-  await saveBeforeStart(
-    { dependencies, log: report, signal, isAccepted },
-    containers,
-    facts.order?.damagedFiles,
-  ).finally(close);
+  const context = { dependencies, log: report, signal, isAccepted };
+  try {
+    await saveBeforeLoad(context, unproven);
+    await saveBeforeStart(context, overwritten, facts.order?.damagedFiles);
+  } finally {
+    await close();
+  }
 }
 
 export const createOutdatedError = (): StackError =>
@@ -123,7 +128,7 @@ export const createOutdatedError = (): StackError =>
  * Returns the plan to apply now that the images exist. If it goes beyond the confirmed plan, or if the guard has a new
  * warning, the user must confirm again. @throws StackError
  */
-async function recheck(confirmed: PreparedChange, execution: Execution): Promise<PreparedChange> {
+async function recheck(confirmed: PreparedChange, execution: Execution): Promise<GuardedChange> {
   const { plan, engine } = confirmed;
   const isEdited = haveFilesChanged(confirmed.launch.fileTimes);
   const current = await updatePlan(confirmed, isEdited);
@@ -131,7 +136,8 @@ async function recheck(confirmed: PreparedChange, execution: Execution): Promise
     isCovered(current.plan.changes, [...plan.changes, ...plan.possibleChanges]) &&
     removesNothingMoreBeforeStart(current.plan, plan) &&
     hasSameDefinitions(current, confirmed);
-  if (isAsConfirmed && (await passesGuard(current, confirmed, execution))) return current;
+  const guarded = isAsConfirmed ? await passGuard(current, confirmed, execution) : null;
+  if (guarded !== null) return guarded;
   if (execution.confirmAgain === undefined) throw createOutdatedError();
 
   // An edit may need further images.
@@ -154,23 +160,28 @@ async function updatePlan(confirmed: PreparedChange, isEdited: boolean): Promise
   return prepareChange(engine, project, { ...request, hasImages: true }, containers, readings);
 }
 
-/** Returns false if the user should first see a warning or a loss. @throws StackError for a blocker or a danger */
-async function passesGuard(current: PreparedChange, confirmed: PreparedChange, execution: Execution): Promise<boolean> {
+/** Returns null if the user should first see a warning or a loss. @throws StackError for a blocker or a danger */
+async function passGuard(
+  current: PreparedChange,
+  confirmed: PreparedChange,
+  execution: Execution,
+): Promise<GuardedChange | null> {
   const { openDependencies, handover, progress, isUnattended } = execution;
   const ask = (change: PreparedChange) =>
     guardChange(change, openDependencies, { switchesOverFirst: handover?.isChosen === true });
   assertUnblocked(current.plan);
-  const { dangers, warnings } = await ask(current);
+  const { dangers, warnings, unproven = [] } = await ask(current);
+  const guarded = { change: current, unproven };
   assertNoDangers(dangers.filter((danger) => !execution.isAccepted?.(danger)));
   // The members' volumes are read through their images, so a plan that was made before a pull lacks these losses.
   const newLosses = (current.facts.order?.losses ?? []).filter((text) => !confirmed.facts.order?.losses.includes(text));
-  if (current === confirmed || dangers.length + warnings.length + newLosses.length === 0) return true;
+  if (current === confirmed || dangers.length + warnings.length + newLosses.length === 0) return guarded;
 
   const shown = listRemarks(await ask(confirmed));
   const unseen = [...newLosses, ...listRemarks({ dangers, warnings })].filter((text) => !shown.includes(text));
-  if (!isUnattended && unseen.length > 0) return false;
+  if (!isUnattended && unseen.length > 0) return null;
   for (const text of unseen) progress.note(text);
-  return true;
+  return guarded;
 }
 
 /** Whether the Compose files still define each changed service, and the volumes, as they did at the confirmation. */

@@ -59,6 +59,7 @@ export async function describeToGuard({
   const containers: ContainerChange[] = [];
   const dangers: Danger[] = [...(facts.order?.dangers ?? []), ...(plan.sharedData ?? []).map((text) => toDoubt(text))];
   const doubts: DataDoubt[] = [...(facts.order?.doubts ?? [])];
+  const unproven: string[] = [];
   const builds = plan.calls.filter(isImageCall).filter(({ step }) => step === 'build');
   const built = builds.flatMap((call) => call.services);
   const builtImages = services
@@ -74,6 +75,7 @@ export async function describeToGuard({
       const answer = await checkPlannedStart(reads.platform, service, change, nextOptions);
       dangers.push(...answer.dangers);
       doubts.push(...answer.doubts);
+      if (answer.isUnproven) unproven.push(container);
     }
 
     const current = service?.containers.find((details) => details.container.name === container);
@@ -87,7 +89,7 @@ export async function describeToGuard({
     const failure = reads.failure();
     if (failure !== null) dangers.push(describeFailedRead(name, failure));
   }
-  return { containers, dangers, doubts };
+  return { containers, dangers, doubts, unproven };
 }
 
 /**
@@ -220,14 +222,14 @@ export async function guardChange(
   change: PreparedChange,
   openDependencies: ActionDependenciesOpener,
   { switchesOverFirst = false }: { readonly switchesOverFirst?: boolean } = {},
-): Promise<GuardAnswer> {
+): Promise<GuardAnswer & Pick<StackChange, 'unproven'>> {
   const stackChange = { ...(await describeToGuard(change)), switchesOverFirst };
-  if (stackChange.containers.length === 0) return guardChanges([stackChange], null, {});
-  return askGuard(
-    { platform: change.engine.platform, project: change.plan.project },
-    () => stackChange,
-    openDependencies,
-  );
+  const stack = { platform: change.engine.platform, project: change.plan.project };
+  const answer =
+    stackChange.containers.length === 0
+      ? guardChanges([stackChange], null, {})
+      : await askGuard(stack, () => stackChange, openDependencies);
+  return { ...answer, unproven: stackChange.unproven ?? [] };
 }
 
 /** @throws StackError `precondition` that lists the dangers, if there are any */

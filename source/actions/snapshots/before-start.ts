@@ -11,8 +11,69 @@ import { systemByName } from '../../systems/systems.ts';
 import { quoteBytes, runOrThrow } from './mirror.ts';
 import { createName } from './names.ts';
 import { planSave, saveSnapshot } from './save.ts';
-import { liveFolderOf, type Source, withStore } from './store.ts';
+import { liveFolderOf, type SnapshotKind, type Source, withStore } from './store.ts';
 import { type Service, surveyProject } from './survey.ts';
+
+const nameContainer = ({ name, details, definition }: Service, project: string): string =>
+  details?.container.name ?? definition?.resolved.container_name ?? `${project}-${name}-1`;
+
+/**
+ * Saves the volumes of the services that `select` picks, given those of the `containers`. Returns null if none has one.
+ * @throws StackError, also if a container's data is in no such volume, unless the user has accepted its loss
+ */
+async function saveContainers(
+  context: StartContext,
+  kind: SnapshotKind,
+  containers: readonly string[],
+  select: (own: readonly Service[], all: readonly Service[]) => readonly Service[],
+) {
+  if (containers.length === 0) return null;
+  const { dependencies, isAccepted } = context;
+  const survey = await surveyProject(dependencies);
+  const own = survey.services.filter((service) => containers.includes(nameContainer(service, dependencies.project)));
+  const services = select(own, survey.services);
+  const sources = survey.sources.filter((source) => services.some(({ name }) => source.services.includes(name)));
+
+  const saved = own
+    .filter(({ name }) => sources.some(({ server }) => server?.service === name))
+    .map((service) => nameContainer(service, dependencies.project));
+  const unsaved = containers.filter((container) => !saved.includes(container));
+  const text = `the start may overwrite the data of ${formatList(unsaved)}, which is in no volume that a snapshot can hold`;
+  if (unsaved.length > 0 && !isAccepted?.({ harm: 'data-loss', text })) throw createRefusal(text);
+  if (sources.length === 0) return null;
+
+  const plan = await planSave(dependencies, { ...survey, services, sources });
+  const { name } = await saveSnapshot(context, plan, { name: createName(kind), kind });
+  const message = `saved the data of ${formatList(own.map((service) => service.name))} first`;
+  return { own, sources, images: survey.images, message, command: shell`paws-top snapshot restore ${name}` };
+}
+
+const createRefusal = (text: string): StackError =>
+  new StackError(
+    'precondition.volatile-data',
+    `nothing was changed: ${text}; copy it yourself, and pass --allow-data-loss`,
+  );
+
+/**
+ * Saves the servers that may ignore a part of their stored data. That can happen daily, so these snapshots have a kind of
+ * their own, and do not displace those of a conflict. The caller holds the stack's lock. @throws StackError
+ */
+export async function saveBeforeLoad(context: StartContext, containers: readonly string[]): Promise<void> {
+  const saved = await saveContainers(context, 'before-load', containers, (own) => own).catch((error: unknown) => {
+    if (!(error instanceof StackError) || error.code !== 'precondition.missing-image') throw error;
+    const text = `the start may overwrite the data of ${formatList(containers)}, and ${error.message}`;
+    if (!context.isAccepted?.({ harm: 'data-loss', text })) throw createRefusal(text);
+    return null;
+  });
+  if (saved !== null)
+    context.log(`${saved.message}, because its last run is unknown; if keys are missing: ${saved.command}`);
+}
+
+function selectClusters(own: readonly Service[], all: readonly Service[]): readonly Service[] {
+  const ownSystems = own.flatMap(({ startup }) => findSystem(startup) ?? []);
+  const systems = [...ownSystems, ...ownSystems.flatMap((name) => systemByName(name)?.dependsOn ?? [])];
+  return all.filter(({ startup }) => systems.some((system) => system === findSystem(startup)));
+}
 
 /**
  * Saves the whole clusters of these containers, with their Sentinels or their etcd. A restore thus brings back the choice,
@@ -23,48 +84,21 @@ export async function saveBeforeStart(
   containers: readonly string[],
   damagedFiles: StartOrder['damagedFiles'] = [],
 ): Promise<void> {
-  const { dependencies, log, isAccepted, signal } = context;
-  const survey = await surveyProject(dependencies);
-  const nameContainer = ({ name, details, definition }: Service): string =>
-    details?.container.name ?? definition?.resolved.container_name ?? `${dependencies.project}-${name}-1`;
-  const overwritten = survey.services.filter((service) => containers.includes(nameContainer(service)));
-  const own = overwritten.flatMap(({ startup }) => findSystem(startup) ?? []);
-  const systems = [...own, ...own.flatMap((name) => systemByName(name)?.dependsOn ?? [])];
-  const services = survey.services.filter(({ startup }) => systems.some((system) => system === findSystem(startup)));
-  const sources = survey.sources.filter((source) => services.some(({ name }) => source.services.includes(name)));
-
-  const isSaved = (container: string): boolean =>
-    overwritten.some(
-      (service) =>
-        nameContainer(service) === container && sources.some(({ server }) => server?.service === service.name),
-    );
-  const unsaved = containers.filter((container) => !isSaved(container));
-  const text = `the start may overwrite the data of ${formatList(unsaved)}, which is in no volume that a snapshot can hold`;
-  if (unsaved.length > 0 && !isAccepted?.({ harm: 'data-loss', text }))
-    throw new StackError(
-      'precondition.volatile-data',
-      `nothing was changed: ${text}; copy it yourself, and pass --allow-data-loss`,
-    );
-  if (sources.length === 0) return;
-
-  const plan = await planSave(dependencies, { ...survey, services, sources });
-  const { name } = await saveSnapshot(context, plan, { name: createName('before-start'), kind: 'before-start' });
-  const names = formatList(overwritten.map((service) => service.name));
-  log(`saved the data of ${names} first; to get it back: ${shell`paws-top snapshot restore ${name}`}`);
+  const { dependencies, log, signal } = context;
+  const saved = await saveContainers(context, 'before-start', containers, selectClusters);
+  if (saved === null) return;
+  const { own, sources, images } = saved;
+  log(`${saved.message}; to get it back: ${saved.command}`);
 
   // A container that keeps restarting would come up empty before its turn.
-  const stopped = overwritten.filter(({ details }) =>
-    ['exited', 'created'].includes(details?.container.state ?? 'exited'),
-  );
+  const stopped = own.filter(({ details }) => ['exited', 'created'].includes(details?.container.state ?? 'exited'));
   const paths = damagedFiles.flatMap(({ container, path }) => {
-    const service = stopped.find((other) => nameContainer(other) === container);
+    const service = stopped.find((other) => nameContainer(other, dependencies.project) === container);
     return service === undefined ? [] : (findInSources(service, path, sources) ?? []);
   });
   if (paths.length === 0) return;
   const script = Buffer.from(`rm -f ${paths.map(quoteBytes).join(' ')}`).toString('latin1');
-  await withStore({ ...dependencies, images: survey.images, sources, signal }, (store) =>
-    runOrThrow(store.shell, script),
-  );
+  await withStore({ ...dependencies, images, sources, signal }, (store) => runOrThrow(store.shell, script));
 }
 
 /** Adds to a start's context what its tasks need. */

@@ -24,6 +24,12 @@ import {
 } from './store.ts';
 import { findMajorVersion, nameAnonymousVolume, type Service, type Survey, surveyProject } from './survey.ts';
 
+/** These snapshots have only the data that a start would overwrite. After a restore, the user must choose how to start. */
+const startAdviceByKind: Partial<Record<SavedSnapshot['kind'], string>> = {
+  'before-start': 'start with `paws-top up --leader NAME`',
+  'before-load': 'to load dump.rdb, set `appendonly no` and run `paws-top up`',
+};
+
 export type RestorePlan = {
   readonly snapshot: SavedSnapshot;
   /** Saves the present state of exactly the sources that the restore writes to. */
@@ -79,7 +85,7 @@ export async function planRestore(
   const created = survey.services.filter((service) => unplaced.some(({ name }) => willMount(service, name)));
   const skipped = unplaced.filter(({ name }) => !created.some((service) => willMount(service, name)));
   // A newer member's volume would otherwise overwrite the restored ones.
-  const isWhole = snapshot.kind !== 'before-start';
+  const isWhole = startAdviceByKind[snapshot.kind] === undefined;
   const emptied = survey.sources.filter(
     (source) => isWhole && !isIn(snapshot.sources, source) && !snapshot.omitted.includes(source.name),
   );
@@ -103,10 +109,7 @@ export async function planRestore(
     ...say(skipped, (list) => `Does not restore ${list}, which the project no longer has.`),
     ...say(omitted, (list) => `Does not change ${list}.`),
     ...say(created, (list) => `Creates the container of ${list}, without starting it.`),
-    ...say(
-      present.containers,
-      (list) => `Stops ${list}${snapshot.kind === 'before-start' ? '' : ', and starts them again'}.`,
-    ),
+    ...say(present.containers, (list) => `Stops ${list}${isWhole ? ', and starts them again' : ''}.`),
   ];
   return { snapshot, present, created, effects };
 }
@@ -131,8 +134,8 @@ export async function restoreSnapshot(context: SnapshotContext, planned: Restore
   const { snapshot, present } =
     planned.created.length === 0 ? planned : await planRestore(dependencies, planned.snapshot);
   const { containers, images } = present;
-  // Such a snapshot has the data that a start would overwrite, so the user must choose again.
-  const restarted = snapshot.kind === 'before-start' ? [] : containers;
+  const startAdvice = startAdviceByKind[snapshot.kind];
+  const restarted = startAdvice === undefined ? containers : [];
   const wereSound = areServersSound(dependencies.stackState());
 
   const progress: Progress = { undo: null, isRestored: false };
@@ -159,10 +162,7 @@ export async function restoreSnapshot(context: SnapshotContext, planned: Restore
       undoHint,
     ]);
   }
-  const startHint =
-    snapshot.kind === 'before-start'
-      ? '; start with `paws-top up --leader NAME`'
-      : '; `paws-top up` starts the project';
+  const startHint = `; ${startAdvice ?? '`paws-top up` starts the project'}`;
   return `restored ${snapshot.name}${restarted.length === 0 ? startHint : ''}; ${undoHint}`;
 }
 

@@ -25,8 +25,8 @@ export type Source = {
   readonly server?: { readonly service: string; readonly versions: readonly string[] } | undefined;
 } & ({ readonly volume: VolumeDefinition } | { readonly folder: string });
 
-/** `before-start` holds only one cluster. */
-export type SnapshotKind = 'manual' | 'before-restore' | 'before-start';
+/** `before-start` holds only one cluster, and `before-load` only single servers. */
+export type SnapshotKind = 'manual' | 'before-restore' | 'before-start' | 'before-load';
 
 export type SavedSnapshot = {
   readonly schema: 1;

@@ -90,9 +90,9 @@ export type DataRules<Report = never> = {
 
 /**
  * Stored data that a start would not load. `loss` is worded to follow the member's name, and ends with a remedy.
- * `doubt` says what could not be checked.
+ * `doubt` says what could not be checked. `unproven`: nothing suggests a loss or rules one out, so a copy is kept.
  */
-export type IgnoredData = { readonly loss: string } | { readonly doubt: string };
+export type IgnoredData = { readonly loss: string } | { readonly doubt: string } | 'unproven';
 
 /** A server's last run, timed by the engine's clock. `wasAppendOnly`: it was writing an append-only file at its end. */
 export type LastRun = { readonly startedAt: number; readonly endedAt: number; readonly wasAppendOnly: boolean };

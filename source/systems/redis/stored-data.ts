@@ -69,21 +69,16 @@ function isLogged({ name, value }: SnapshotKey, log: string): boolean {
   return has(name) && (value === null || !isSearchable(value) || has(value));
 }
 
-/** Looks for some of the snapshot's keys in the append-only file. The result is `unknown` if none could be looked for. */
-export async function compareSampledKeys(
-  saved: FileEntry,
-  log: readonly (FileEntry | null)[],
-): Promise<'current' | 'stale' | 'unknown'> {
-  if (!log.every((file) => file?.isWhole)) return 'unknown';
+/** Whether the append-only file lacks one of the snapshot's first keys. A sample can refute that it is current, but not prove it. */
+export async function lacksSampledKey(saved: FileEntry, log: readonly (FileEntry | null)[]): Promise<boolean> {
+  if (!log.every((file) => file?.isWhole)) return false;
 
   const text = log.map((file) => file?.head.toString('latin1')).join('');
-  let hasCompared = false;
   for (const key of listSnapshotKeys(saved.head, maxComparedKeys)) {
-    if (isSearchable(key.name) && !isLogged(key, text)) return 'stale';
-    hasCompared ||= isSearchable(key.name);
+    if (isSearchable(key.name) && !isLogged(key, text)) return true;
     await yieldToEvents();
   }
-  return hasCompared ? 'current' : 'unknown';
+  return false;
 }
 
 /**
@@ -114,6 +109,7 @@ export async function findIgnoredSnapshot(
   const log = await readLog(logName, entries, read);
   const state = await judgeAppendOnlyFile(saved, log, await readLastRun());
   if (state === 'current') return null;
+  if (state === 'unproven') return 'unproven';
   if (!loadsLog)
     return {
       doubt: `its settings cannot all be read; if they turn appendonly on, it ignores ${snapshot}; to rule that out, give the server the option --appendonly no`,
@@ -136,7 +132,7 @@ async function judgeAppendOnlyFile(
   saved: FileEntry,
   log: readonly (FileEntry | null)[],
   lastRun: LastRun | null,
-): Promise<'missing' | 'current' | 'stale' | 'unknown'> {
+): Promise<'missing' | 'current' | 'stale' | 'unknown' | 'unproven'> {
   if (log.length === 0) return 'missing';
 
   // Copying an old snapshot gives it a new modification time, so the time that is stored inside it counts too.
@@ -147,8 +143,8 @@ async function judgeAppendOnlyFile(
   // If the last run had appendonly off, a newer log may be a copy, or come from a run that is not known.
   if (isSavedByLastRun && !lastRun.wasAppendOnly) return isLogNewer ? 'unknown' : 'stale';
   if (isSavedByLastRun || isLogNewer) return 'current';
-  // The last run is unknown, as after a crash or `docker compose down`, so only the contents can tell.
-  return compareSampledKeys(saved, log);
+  // The last run is unknown, as after a crash or `docker compose down`, and a snapshot does not record the setting.
+  return (await lacksSampledKey(saved, log)) ? 'stale' : 'unproven';
 }
 
 /** Lists the files that hold the server's data; null if the files on disk do not show that. @throws StackError */

@@ -3,7 +3,7 @@
  * commands show whether one node has got another's last writes (src/server.c, propagateNow). All functions are pure.
  */
 import type { FileEntry } from '../../../platform/files.ts';
-import { compareSampledKeys } from '../stored-data.ts';
+import { lacksSampledKey } from '../stored-data.ts';
 
 /** An append-only file: a `base`, which is a snapshot of the time `startedAt`, and the `commands` since. Times are epoch ms. */
 export type CommandLog = {
@@ -61,7 +61,7 @@ export async function hasLastWrites(log: CommandLog, other: CommandLog): Promise
   const isSameStart = log.startedAt === other.startedAt;
   if (log.startedAt < other.startedAt || (isSameStart && !log.hasBaseKeys)) {
     if (!log.commands.includes(other.commands)) return false;
-    if (other.base !== null && (await compareSampledKeys(other.base, log.parts)) === 'stale') return false;
+    if (other.base !== null && (await lacksSampledKey(other.base, log.parts))) return false;
   }
   if (other.commands === '') return null;
   if (isSameStart && log.commands.startsWith(other.commands)) return true;
