@@ -5,6 +5,7 @@ import type { Report } from '../model/report.ts';
 import { ambiguousClusterMessage, narrowReportToCluster } from '../stack/clusters.ts';
 import type { ClientEnvironment, ConnectionStringInput } from '../systems/clients/connection-strings.ts';
 import type { ConnectionString, ConnectionStringSource } from '../systems/contract/actions/console-types.ts';
+import { addUsedDatabases } from './console-client.ts';
 import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';
 
 /** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */
@@ -68,11 +69,11 @@ export function buildClientEnvironment(
 
 /** Drops the members of other clusters: a client given the hosts of two clusters could write to either. */
 const connectionsInCluster = (
-  { access, containers }: ConnectionStringInput,
+  { access, ...rest }: ConnectionStringInput,
   { clusters = [] }: Report,
   name: string,
 ): ConnectionStringInput => ({
-  containers,
+  ...rest,
   access: access.filter(({ member }) => {
     const systemClusters = clusters.filter(({ system }) => system === member.system);
     const hasMember = ({ members }: (typeof systemClusters)[number]) => members.some((row) => row.name === member.name);
@@ -100,7 +101,7 @@ export function createConnectionStringSource(dependencies: {
       return cached.list;
     },
     async refresh() {
-      const [connections, systems] = await Promise.all([dependencies.discover(), loadSystemOperations()]);
+      const [connections, systems] = await Promise.all([dependencies.discover().then(addUsedDatabases), loadSystemOperations()]);
       discovered = { connections, systems };
     },
   };

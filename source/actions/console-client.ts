@@ -1,5 +1,5 @@
 /** Chooses the server and the database on which a database client opens. */
-import { StackError } from '../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findLeaderOf, listClusterLeaders } from '../evidence/leaders.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -62,6 +62,21 @@ export async function findServerOfApplication(
   return { server: others.length === 0 ? only : await selectLeader([only, ...others], state) };
 }
 
+/** Adds the databases that applications are connected to. A server that does not answer has no such connections to show. */
+export async function addUsedDatabases(
+  stack: ConnectionStringInput,
+  servers: readonly MemberAccess[] = stack.access,
+): Promise<ConnectionStringInput> {
+  const operations = await loadSystemOperations(listSystems(servers));
+  const used = servers.map(async (server) => {
+    const { system, container } = server.member;
+    const list = operations.find((entry) => entry.system === system)?.console?.listUsedDatabases;
+    const databases = (await list?.(server, stack).catch(fallbackOnStackError([]))) ?? [];
+    return databases.map((database) => ({ container, database }));
+  });
+  return { ...stack, usedDatabases: (await Promise.all(used)).flat() };
+}
+
 type ClientTarget = {
   readonly server: MemberAccess;
   readonly details: ContainerDetails;
@@ -96,7 +111,8 @@ export async function buildClientCommand(
     const client = clients.find((program) => installed.has(program));
     if (client === undefined) continue;
     const context = { access: server, details, client, shell };
-    return { ...command({ ...context, database: database ?? findDatabase?.([server], stack) }), shell };
+    const opened = database ?? findDatabase?.([server], await addUsedDatabases(stack, [server]));
+    return { ...command({ ...context, database: opened }), shell };
   }
 
   const hint = 'press o for connection strings to use with your own client, or run `paws-top env`';

@@ -1,4 +1,5 @@
 import { buildClientEnvironment } from '../../actions/connections.ts';
+import { addUsedDatabases } from '../../actions/console-client.ts';
 import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
@@ -65,7 +66,7 @@ async function readEnvironment(
     env,
     project,
   });
-  const [members, systems] = await Promise.all([discover(), loadSystemOperations()]).finally(() => platform.close());
+  const [members, systems] = await Promise.all([discover().then(addUsedDatabases), loadSystemOperations()]).finally(() => platform.close());
   const access = filterConnectionsByCluster(flags.cluster ?? null, members.access, state);
   return { ...buildClientEnvironment(systems, { ...members, access }, state.report), isLocal: platform.local };
 }

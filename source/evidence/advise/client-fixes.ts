@@ -1,6 +1,7 @@
 /** Quotes a client's error, and says what repairs it. An error without a known cause gets no fix. */
 
 import { sanitizeLine } from '../../base/format.ts';
+import type { Container } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Evidence, Explanation } from '../../model/evidence.ts';
 import type { Link } from '../../model/link.ts';
@@ -93,10 +94,15 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
     member: member ?? describeUnknownServer(links),
     sentinel: describeSentinel(member, links, context.snapshot),
     service: member,
+    isJob: context.snapshot.containers.some((row) => formatContainerLabel(row) === error.client && mayBeJob(row)),
     client: error.client ?? error.outcome?.client ?? 'the client',
   };
   return sanitizeLine(known.fix({ ...names, statement: error.statement, name: known.match[1] ?? '' }));
 }
+
+/** A job that nothing waits for shows no sign of being one, and has only exited. */
+const mayBeJob = ({ isJob, state, sign, ports }: Container): boolean =>
+  isJob === true || (state === 'exited' && sign === undefined && ports === undefined);
 
 function describeUnknownServer(links: readonly Link[]): string {
   const candidates = [...new Set(links.flatMap(({ member }) => member ?? []))];

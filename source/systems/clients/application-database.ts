@@ -22,11 +22,11 @@ export function listApplicationLinks(
   });
 }
 
-/** Returns the database that the stack's applications use on these servers; undefined unless they agree. */
-export function findApplicationDatabase(
+/** Lists the links of the stack's applications to these servers, also those through a proxy for writes. */
+export function listLinksToServers(
   servers: readonly MemberAccess[],
   stack: ConnectionStringInput,
-): string | undefined {
+): readonly (ApplicationLink & { readonly application: ContainerDetails })[] {
   const { containers: all, access } = stack;
   const proxies = findWriteProxyAddresses(servers, stack).inside;
   const toProxy = (details: ContainerDetails) =>
@@ -39,9 +39,24 @@ export function findApplicationDatabase(
   const applications = all.filter(
     (details) => details.container.project === project && !isServer(details) && !details.origin.isOneOff,
   );
-  const links = applications.flatMap((details) => [...listApplicationLinks(details, servers), ...toProxy(details)]);
+  return applications.flatMap((application) =>
+    [...listApplicationLinks(application, servers), ...toProxy(application)].map((link) => ({ ...link, application })),
+  );
+}
+
+/** Returns the name if there is exactly one, however often it occurs. */
+export function findAgreedName(names: readonly (string | undefined)[]): string | undefined {
+  const [name, ...others] = new Set(names);
+  return others.length === 0 ? name : undefined;
+}
+
+/** Returns the database that the applications' variables name on these servers; undefined unless they agree. */
+export function findApplicationDatabase(
+  servers: readonly MemberAccess[],
+  stack: ConnectionStringInput,
+): string | undefined {
+  const links = listLinksToServers(servers, stack);
   // An application often has further addresses, such as TEST_DATABASE_URL.
   const main = links.filter(({ variable }) => variable === 'DATABASE_URL' || variable === 'REDIS_URL');
-  const [name, ...others] = new Set((main.length > 0 ? main : links).map(({ database }) => database || undefined));
-  return others.length === 0 ? name : undefined;
+  return findAgreedName((main.length > 0 ? main : links).map(({ database }) => database || undefined));
 }

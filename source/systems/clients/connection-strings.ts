@@ -13,6 +13,8 @@ export type ConnectionStringInput = {
   readonly access: readonly MemberAccess[];
   /** All containers. In the included stack, the application's database user is read from their environment. */
   readonly containers: readonly ContainerDetails[];
+  /** The databases that applications are connected to, on the servers for which their variables name none. */
+  readonly usedDatabases?: readonly { readonly container: string; readonly database: string }[] | undefined;
 };
 
 /** Builds connection strings with which applications follow the leader after a failover. Pure. */

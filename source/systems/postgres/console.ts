@@ -5,7 +5,7 @@ import type { ContainerDetails } from '../../platform/container.ts';
 import { resolveContainerPort } from '../clients/connection-strings.ts';
 import type { SystemConsole } from '../contract/actions/console.ts';
 import { noCredentials } from '../find/discovery-types.ts';
-import { findMainDatabase } from './main-database.ts';
+import { findMainDatabase, listUsedDatabases } from './main-database.ts';
 
 const exitHint = '\\q or Ctrl+D';
 
@@ -19,6 +19,7 @@ export const psqlConsole: SystemConsole = {
     hasOwnExitStatus: true,
   }),
   findDatabase: findMainDatabase,
+  listUsedDatabases,
   local: {
     exitHint,
     prepare: async (context) => (await import('./local-client.ts')).prepareLibpqClient(context),

@@ -201,3 +201,18 @@ test('redis-cli follows the master, and does not choose between independent serv
   expect(await paws(['redis-cli', 'set', 'key', '1'])).toMatchObject({ code: 0, stdout: 'OK\n' });
   expect(await project.exec('b', 'redis-cli', 'get', 'key')).toBe('1');
 });
+
+test('psql and env use the database that the application is connected to', { timeout }, async () => {
+  const image = await resolveImage('postgres:17');
+  const session = 'until createdb chat_production; do sleep 0.2; done; exec psql chat_production -c "select pg_sleep(900)"';
+  const login = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 's3cret' };
+  const db = { image, environment: { POSTGRES_DB: 'chat', POSTGRES_PASSWORD: 's3cret' } };
+  const web = { image, entrypoint: ['sh', '-c', session], environment: login };
+  project = createProject({ 'compose.yaml': { services: { db, web } } });
+  onTestFinished(project.remove, 60_000);
+  await project.compose('up --detach');
+
+  const readDatabase = async () => (await paws(['psql', '-Atc', 'select current_database()'])).stdout;
+  await expect.poll(readDatabase, { timeout: 60_000 }).toBe('chat_production\n');
+  expect(JSON.parse((await paws(['env', '--json'])).stdout).variables).toMatchObject({ PGDATABASE: 'chat_production' });
+});

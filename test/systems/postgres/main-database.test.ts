@@ -19,7 +19,8 @@ const url = (database: string, host = 'db'): Variables => ({ DATABASE_URL: `post
 
 test.each<[string, Variables, Variables[], string]>([
   ['nothing names one', {}, [], 'postgres'],
-  ['POSTGRES_DB', { POSTGRES_DB: 'app', POSTGRES_USER: 'shop' }, [url('keycloak')], 'app'],
+  ['POSTGRES_DB', { POSTGRES_DB: 'app', POSTGRES_USER: 'shop' }, [url('app'), url('keycloak')], 'app'],
+  ["the application's own name", { POSTGRES_DB: 'chat' }, [{ POSTGRES_HOST: 'db', POSTGRES_DATABASE: 'live' }], 'live'],
   ['only POSTGRES_USER', { POSTGRES_USER: 'shop' }, [], 'shop'],
   ["Bitnami's user", { POSTGRES_USER: 'shop', BITNAMI_APP_NAME: 'postgresql' }, [], 'postgres'],
   ["the applications' URL", { POSTGRES_USER: 'shop' }, [url('shop_dev'), url('shop_dev')], 'shop_dev'],
@@ -34,4 +35,17 @@ test.each<[string, Variables, Variables[], string]>([
     container('other-web-1', url('other'), 'other'),
   ];
   expect(findMainDatabase([server], { access: [server], containers })).toBe(expected);
+});
+
+test.each([
+  [['chat_production'], 'chat_production'],
+  [['chat_production', 'chat_test'], 'chat'],
+  [[], 'chat'],
+])('an application that names no database, and is connected to %j', (databases, expected) => {
+  const containers = [container('shop-db-1', { POSTGRES_DB: 'chat' }), container('shop-web-1', { POSTGRES_HOST: 'db' })];
+  const usedDatabases = [
+    ...databases.map((database) => ({ container: 'shop-db-1', database })),
+    { container: 'shop-reports-1', database: 'reports' },
+  ];
+  expect(findMainDatabase([server], { access: [server], containers, usedDatabases })).toBe(expected);
 });

@@ -161,7 +161,10 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'missing-object',
     pattern: /(?:column "[^"]+" of )?(?:relation|schema|type) "[^"]+" does not exist|column \S+ does not exist/,
-    fix: (context) => `Run the application's migrations on ${nameDatabase(context)}, or correct the name.`,
+    fix: (context) =>
+      context.isJob
+        ? `Correct the name in the statement of ${context.client}, or first run the step that creates it in ${nameDatabase(context)}.`
+        : `Run the application's migrations on ${nameDatabase(context)}, or correct the name.`,
   },
   {
     kind: 'missing-object',

@@ -32,6 +32,8 @@ export type SystemConsole = {
   readonly command: (context: ConsoleContext) => ConsoleCommand;
   /** Returns the database that applications use on these members of one cluster. */
   readonly findDatabase?: (members: readonly MemberAccess[], stack: ConnectionStringInput) => string | undefined;
+  /** Asks a server for the `usedDatabases` that `findDatabase` may need. @throws StackError */
+  readonly listUsedDatabases?: (server: MemberAccess, stack: ConnectionStringInput) => Promise<readonly string[]>;
   /** Present if the client can also run on this machine, for a member without a container. */
   readonly local?: {
     readonly exitHint: string;
