@@ -101,7 +101,10 @@ export function createConnectionStringSource(dependencies: {
       return cached.list;
     },
     async refresh() {
-      const [connections, systems] = await Promise.all([dependencies.discover().then(addUsedDatabases), loadSystemOperations()]);
+      const [connections, systems] = await Promise.all([
+        dependencies.discover().then(addUsedDatabases),
+        loadSystemOperations(),
+      ]);
       discovered = { connections, systems };
     },
   };

@@ -3,8 +3,8 @@ import { formatList } from '../base/format.ts';
 import type { ContainerState } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
-import { healthyTimeoutMs, waitUntilHealthy } from '../systems/contract/actions/health.ts';
 import { createActionPreview } from '../systems/contract/actions/preview.ts';
+import { createTargetGoal, healthyTimeoutMs, waitUntilReady } from '../systems/contract/actions/ready.ts';
 import { containerRowOfTarget, formatTargetNames } from '../systems/contract/actions/targets.ts';
 import type {
   Action,
@@ -122,7 +122,7 @@ function resumingAction(verb: ResumingVerb, pastParticiple: string): Pick<Action
       await (await loadOrder()).startInOrder(running, verb, targets.map(targetContainerName));
 
       for (const target of targets) {
-        await waitUntilHealthy(running, target, since);
+        await waitUntilReady(running, createTargetGoal(target), { since, before: running.stackState });
         await waitUntilServing(running, target);
         log(`${target.name} is healthy`);
       }

@@ -7,7 +7,6 @@
 import { StackError } from '../base/errors.ts';
 import type { ContainerChange, StackChange } from '../model/guard.ts';
 import type { StackState } from '../model/view.ts';
-import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../systems/contract/actions/health.ts';
 import type { LeadershipOperations, MemberOutage } from '../systems/contract/actions/operations.ts';
 import {
   cancelChoice,
@@ -15,6 +14,12 @@ import {
   createActionPreview,
   refusedPreview,
 } from '../systems/contract/actions/preview.ts';
+import {
+  createSystemGoal,
+  createTargetGoal,
+  healthyTimeoutMs,
+  waitUntilReady,
+} from '../systems/contract/actions/ready.ts';
 import { performSwitchover } from '../systems/contract/actions/switchover.ts';
 import { formatTargetNames, memberOfTarget, sortForShutdown } from '../systems/contract/actions/targets.ts';
 import type {
@@ -216,14 +221,15 @@ async function runOnTarget(
   const hasMoreInSystem = remaining.some(
     (other) => other !== target && memberOfTarget(other, before)?.system === member?.system,
   );
-  if (operation.isTemporary && !hasWaitedForHealth) await waitUntilHealthy(running, target, since, before);
+  if (operation.isTemporary && !hasWaitedForHealth)
+    await waitUntilReady(running, createTargetGoal(target), { since, before });
   // With `anyway`, the user has accepted downtime.
   if (member === null || choice === 'anyway') return;
 
   // Let the system recover after a restart, and before it loses another member.
   if (operation.isTemporary || hasMoreInSystem) {
     const { isStable } = systems.find(({ system }) => system === member.system) ?? {};
-    await waitUntilSystemStable(running, member.system, { before, since, isStable });
+    await waitUntilReady(running, createSystemGoal(member.system, isStable), { since, before });
   }
 }
 

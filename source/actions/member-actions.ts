@@ -8,8 +8,8 @@ import { storageKeyOf } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
 import { type FaultCommands, prepareCommandFault, undoCommandFault } from '../platform/commands/command-fault.ts';
 import { describeSharedCommand, resolveFaultCommands } from '../platform/commands/resolve.ts';
-import { healthyTimeoutMs, waitUntilHealthy } from '../systems/contract/actions/health.ts';
 import { createActionPreview } from '../systems/contract/actions/preview.ts';
+import { createTargetGoal, healthyTimeoutMs, waitUntilReady } from '../systems/contract/actions/ready.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
 import { toCommandTarget } from '../systems/contract/drills/command-targets.ts';
 import {
@@ -147,7 +147,8 @@ function createResumingAction(kind: Kind): Action {
       const ownPort = 'ports' in sign ? { ports: sign.ports.slice(0, 1) } : sign;
       const outcome = await undoCommandFault({ ...commands, argv, sign: ownPort }, running.signal);
       running.log(outcome ?? `${commands.name} was back already`);
-      for (const target of running.targets) await waitUntilHealthy(running, target, since);
+      for (const target of running.targets)
+        await waitUntilReady(running, createTargetGoal(target), { since, before: running.stackState });
       return `${commands.name} ${done} and healthy`;
     },
   };

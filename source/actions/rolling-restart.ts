@@ -2,7 +2,6 @@ import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import { problemsOf } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
-import { clusterWideReasonTexts } from '../systems/contract/actions/health.ts';
 import { refusedPreview } from '../systems/contract/actions/preview.ts';
 import { createMemberTarget } from '../systems/contract/actions/targets.ts';
 import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
@@ -32,11 +31,8 @@ function unhealthyReason(system: SystemName, state: StackState): string | null {
   const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
   if (unresponsive.length > 0) return `${formatList(unresponsive)} did not answer; every member must be up`;
 
-  const [why] = clusterWideReasonTexts(system, state);
-  if (why !== undefined) return why;
-
-  const [firstReason] = problemsOf(state.report.verdict).filter((reason) => reason.system === system);
-  return firstReason?.text ?? null;
+  const problems = problemsOf(state.report.verdict).filter((reason) => reason.system === system);
+  return (problems.find(({ member }) => member === undefined) ?? problems[0])?.text ?? null;
 }
 
 async function preview({ system, title }: SystemIdentity, context: ActionContext): ReturnType<Action['preview']> {

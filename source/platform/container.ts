@@ -16,6 +16,8 @@ export type ContainerDetails = {
   readonly origin: ContainerOrigin;
   /** The path that its health check requests over HTTP. */
   readonly healthCheckPath?: string | undefined;
+  /** The interval of its health check, while that has yet to pass. */
+  readonly healthIntervalMs?: number;
   /** The ports that the container's Traefik labels route requests to, each with its label, and `traefik.enable`. */
   readonly routedPorts?: readonly Readonly<{ label: string; port: number; isEnabled: boolean }>[];
   readonly hostname: string;

@@ -1,6 +1,6 @@
 /** Runs a plan's commands and tasks, checks that they did what it said, and remembers how the project was started. */
 
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { pause } from '../../base/wait.ts';
 import { warnOnce } from '../../base/warnings.ts';
@@ -23,7 +23,7 @@ import { isImageCall } from './calls.ts';
 import type { ActionDependenciesOpener } from './leadership-mover.ts';
 import type { PreparedChange } from './prepare.ts';
 import { type ChangeProgress, OutputError } from './progress.ts';
-import { type AwaitedContainer, assertNoneFailed, waitForContainers } from './readiness.ts';
+import { type AwaitedContainer, assertNoneFailed, explainSlowHealthCheck, waitForContainers } from './readiness.ts';
 import { reconnect } from './recovery/networks.ts';
 import { exists } from './select.ts';
 import type { ComposeCall, PlanStep, ProjectPlan } from './types.ts';
@@ -37,6 +37,7 @@ type StepContext = Pick<StartContext, 'isAccepted'> & {
 const callTimeoutMs = 3_600_000;
 /** After a cancellation, a replacement that has begun gets this long to finish, so that the service is not left down. */
 const replacementGraceMs = 15_000;
+const slowCallMs = 10_000;
 const failureLineCount = 20;
 
 /** @throws StackError with every reason why the plan cannot run, and the code of the first */
@@ -217,7 +218,14 @@ async function runCall(
   }
 
   const run = () => compose([...call.args, ...call.services], { signal, onLine, timeoutMs: callTimeoutMs });
-  const { exitCode } = await (traitsOf(input.project).isRepeatable ? retryOnConflict(run, signal) : run());
+  // Compose waits for a dependency's health check, and does not say why that takes long.
+  const timer = isImageCall(call) ? undefined : setTimeout(() => void explainHealthChecks(), slowCallMs);
+  async function explainHealthChecks(): Promise<void> {
+    const containers = await readServiceContainers(engine.platform, plan.project).catch(fallbackOnStackError([]));
+    for (const text of containers.map(explainSlowHealthCheck)) if (text !== null) note(`still waiting: ${text}`);
+  }
+  const running = traitsOf(input.project).isRepeatable ? retryOnConflict(run, signal) : run();
+  const { exitCode } = await running.finally(() => clearTimeout(timer));
   if (exitCode === 0) return;
   const summary = isImageCall(call) ? `${what} failed; no container was changed` : `${what} failed`;
   throw new OutputError('rejected.command-failed', summary, lastLines);

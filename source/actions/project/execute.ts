@@ -26,7 +26,6 @@ import {
 } from './members.ts';
 import { type PreparedChange, prepareChange } from './prepare.ts';
 import type { ChangeProgress } from './progress.ts';
-import { waitForQuorum } from './quorum.ts';
 import { type AwaitedContainer, waitForContainers, waitUnlessFailing } from './readiness.ts';
 
 export type AppliedChange = PreparedChange & { readonly started: readonly AwaitedContainer[] };
@@ -57,7 +56,7 @@ export type Execution = {
    */
   makeWay?(change: PreparedChange): Promise<void>;
   /** Replaces `waitForChange`, for a caller that promises more or waits later. */
-  wait?(applied: AppliedChange): Promise<void>;
+  wait?(applied: AppliedChange): Promise<unknown>;
 };
 
 /** Applies the changes one after the other, once all their images exist. @throws StackError */
@@ -212,11 +211,14 @@ function hasSameContainers({ launch }: PreparedChange, all: readonly ContainerDe
   return identify(planned) === identify(current);
 }
 
-/** Waits until the started containers are healthy, their jobs have completed, and their servers answer. @throws StackError */
+/**
+ * Waits until the started containers are healthy, their jobs have completed, and their servers answer. Returns the
+ * containers whose ports cannot be read. @throws StackError
+ */
 export async function waitForChange(
   applied: AppliedChange,
   { progress, openDependencies }: Pick<Execution, 'progress' | 'openDependencies'>,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { engine, plan } = applied;
   const clustered = listClusterContainers(applied);
   const started = applied.started.map((awaited) => ({
@@ -224,22 +226,20 @@ export async function waitForChange(
     isJudgedByCluster: clustered.includes(awaited.name),
   }));
   const acceptance = createAcceptanceCheck(plan.project, openDependencies);
-  const quorumSystems = listQuorumSystems(applied);
   const members = listAwaitedMembers(applied, started);
-  if (members.length === 0 && quorumSystems.length === 0)
+  if (members.length === 0 && listQuorumSystems(applied).length === 0)
     return waitForContainers(engine.platform, started, progress, acceptance);
 
   const { signal = new AbortController().signal } = progress;
   const { dependencies, close } = await openDependencies(plan.project);
-  async function wait(stopped: AbortSignal): Promise<void> {
-    await waitForContainers(engine.platform, started, { ...progress, signal: stopped }, acceptance);
-    await waitUnlessFailing(engine.platform, started, acceptance, async (failed) => {
-      const context = { dependencies, signal: AbortSignal.any([failed, stopped]) };
-      await waitForMembers(applied, members, context, progress);
-      for (const system of quorumSystems) await waitForQuorum(system, context);
-    });
+  async function wait(stopped: AbortSignal): Promise<readonly string[]> {
+    const unread = await waitForContainers(engine.platform, started, { ...progress, signal: stopped }, acceptance);
+    await waitUnlessFailing(engine.platform, started, acceptance, (failed) =>
+      waitForMembers(applied, members, { dependencies, signal: AbortSignal.any([failed, stopped]) }, progress),
+    );
+    return unread;
   }
   // A health check may take minutes to give up on a member that the verdict has already explained.
   const waiting = startsWholeCluster(applied) ? waitUnlessLasting({ dependencies, signal }, wait) : wait(signal);
-  await waiting.finally(close);
+  return waiting.finally(close);
 }

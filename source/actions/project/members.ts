@@ -2,12 +2,15 @@
 
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
-import { isAnswer } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { dataRulesBySystem } from '../../guard/rules.ts';
-import type { StackState } from '../../model/view.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { ActionRunContext } from '../../systems/contract/actions/types.ts';
+import {
+  createAnswerGoal,
+  createQuorumGoal,
+  type WaitContext,
+  waitUntilReady,
+} from '../../systems/contract/actions/ready.ts';
 import { recogniseComposeService } from '../../systems/find/recognise.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { listMovableSystems } from '../operable-systems.ts';
@@ -139,42 +142,19 @@ export function listAwaitedMembers(
   );
 }
 
-/** A first start may run init scripts before it listens. */
-const answerTimeoutMs = 180_000;
-
 /** Waits until the started servers answer, and until a cluster among them has recovered. @throws StackError `timeout` */
 export async function waitForMembers(
   change: PreparedChange,
   started: readonly MemberService[],
-  context: Pick<ActionRunContext, 'dependencies' | 'signal'>,
+  context: WaitContext,
   { note, detail }: ChangeProgress,
 ): Promise<void> {
-  if (started.length === 0) return;
-
   const since = Date.now();
-  detail(`waiting for ${formatList(started.map(({ service }) => service))}`);
-  if (startsWholeCluster(change)) return waitForOkVerdict({ ...context, log: note }, since);
+  const logging = { ...context, log: note };
+  if (started.length > 0) detail(`waiting for ${formatList(started.map(({ service }) => service))}`);
+  if (startsWholeCluster(change)) return waitForOkVerdict(logging, since);
 
-  const what = `there is an answer from ${formatList(started.map(({ service }) => service))}`;
-  const haveAnswered = (state: StackState): boolean =>
-    state.snapshot.at >= since && started.every((member) => hasAnswered(member, state));
   await context.dependencies.refresh();
-  const options = { timeoutMs: answerTimeoutMs, what, signal: context.signal };
-  await context.dependencies.waitUntil(haveAnswered, options).catch((error: unknown) => {
-    if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
-    throw new StackError(error.code, `${error.message}; \`paws-top status\` shows the cause`);
-  });
-}
-
-/**
- * Whether all of a service's containers exist, and each running member in them has answered a poll. A container in
- * which no member was found is not waited for.
- */
-function hasAnswered({ service, system }: MemberService, { snapshot }: StackState): boolean {
-  const rows = snapshot.containers.filter((row) => row.service === service);
-  if (rows.length === 0 || rows.some(({ state }) => state === 'missing' || state === 'created')) return false;
-
-  const names = rows.filter(({ state }) => state === 'running').map(({ name }) => name);
-  const members = (snapshot[system] ?? []).filter(({ container }) => names.includes(container));
-  return members.every(({ reading }) => isAnswer(reading));
+  const goals = [createAnswerGoal(started), ...listQuorumSystems(change).map(createQuorumGoal)];
+  for (const goal of goals) await waitUntilReady(logging, goal, { since });
 }

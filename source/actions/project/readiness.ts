@@ -1,9 +1,9 @@
 /** Waits until services work and jobs have completed. `judgeService` gives their state; this file adds the timeouts. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
-import { formatList, sanitizeLine } from '../../base/format.ts';
+import { formatDuration, formatList, sanitizeLine } from '../../base/format.ts';
 import { isApplication } from '../../base/topology.ts';
-import { retryOnce } from '../../base/wait.ts';
+import { createObstacleReporter, retryOnce } from '../../base/wait.ts';
 import type { ObservedService } from '../../evidence/observe/service-run.ts';
 import { ServiceObserver } from '../../evidence/observe/services.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -34,7 +34,7 @@ export type AwaitedContainer = {
 export type AcceptanceCheck = () => Promise<boolean>;
 
 /** Its `state` is the judgement, such as `starting` or `failing`, whereas `container.state` is the engine's. */
-type JudgedService = ObservedService & ServiceJudgement;
+type JudgedService = ObservedService & ServiceJudgement & { readonly portFailure?: StackError | undefined };
 
 const intervalMs = 150;
 /** How often the containers are checked during another wait. */
@@ -50,6 +50,10 @@ const recoveryMs = 65_000;
 /** How long a service may fail to serve. It gets longer if it has only logged an error, because it may be trying again. */
 const closedPortMs = { withKnownCause: 1_000, afterError: 15_000 };
 const doubtfulJobMs = 30_000;
+/** How long the engine may fail to show a service's ports. */
+const unreadPortsMs = 30_000;
+/** A health check with a longer interval may be all that a start waits for. */
+const slowCheckMs = 10_000;
 const logLineCount = 8;
 
 /** The role is left out, because a job may use a server's image, and must not be judged as that server. */
@@ -86,9 +90,27 @@ function hasFailedForGood(service: JudgedService, failingMs = 0): boolean {
 const hasKnownCause = (service: JudgedService): boolean =>
   findProblem(service)?.fix !== undefined || service.observed?.log?.phase === 'crashed';
 
-function isReady({ container, state }: JudgedService, now: number): boolean {
+/** Whether reading the ports again may help. It will not in an image without `cat`, or if the engine refuses to run it. */
+const mayReadPortsLater = ({ portFailure }: JudgedService): boolean =>
+  portFailure !== undefined && !['precondition', 'not-permitted', 'rejected'].includes(portFailure.kind);
+
+/** Says that a container waits for a health check that seldom runs; null if it does not. */
+export function explainSlowHealthCheck({ container, healthIntervalMs = 0 }: ContainerDetails): string | null {
+  if (container.state !== 'running' || container.health !== 'starting' || healthIntervalMs <= slowCheckMs) return null;
+  const fix = 'a shorter interval, or start_period with start_interval, would end the wait sooner';
+  return `${container.name} has yet to pass its health check, which runs every ${formatDuration(healthIntervalMs)}; ${fix}`;
+}
+
+function explainWait({ container, details, portFailure, remarks: [remark] }: JudgedService): string {
+  if (portFailure !== undefined) return `cannot read the ports of ${container.name}: ${portFailure.message}`;
+  const fallback = container.isJob ? 'is a job that still runs' : 'has only just started';
+  return explainSlowHealthCheck(details) ?? `${container.name} ${remark?.text ?? fallback}`;
+}
+
+function isReady(service: JudgedService, now: number): boolean {
+  const { container, state } = service;
   const { health, restarts, startedAt, isJob, exitCode } = container;
-  if (state === 'starting' || state === 'failing') return false;
+  if (state === 'starting' || state === 'failing' || mayReadPortsLater(service)) return false;
   if (container.state !== 'running') return exitCode === 0;
   if (isJob) return false;
   const minUptimeMs = restarts === 0 ? settleMs.first : settleMs.afterCrash;
@@ -131,6 +153,8 @@ class ReadinessCheck {
   readonly #acceptsClosedPorts: AcceptanceCheck;
   /** The project accepts services that do not serve, so their ports and logs are no longer observed. */
   #areClosedPortsAccepted = false;
+  /** Since when the ports of some container have been unread, in monotonic ms. */
+  #unreadSince: number | null = null;
   #sampler: UsageSampler | undefined;
   /** The containers that were still starting in the last round, and whose CPU usage the next round samples. */
   #startingIds: readonly string[] = [];
@@ -151,13 +175,19 @@ class ReadinessCheck {
       ({ container, details }) =>
         container.state !== 'running' || isApplication({ role: recogniseContainerRole(details) }),
     );
-    await this.#observer.observe(this.#platform, this.#areClosedPortsAccepted ? [] : observable, scope);
-    const observations = new Map(this.#observer.list().map((observed) => [observed.id, observed]));
+    const observed = this.#areClosedPortsAccepted ? [] : observable;
+    await this.#observer.observe(this.#platform, observed, this.#unreadSince === null ? scope : 'all');
+    const observations = new Map(this.#observer.list().map((entry) => [entry.id, entry]));
     const judged = services
       .map((service) => ({ ...service, observed: observations.get(service.container.id) }))
-      .map((service) => ({ ...service, ...judgeService(service) }));
+      .map((service) => ({
+        ...service,
+        ...judgeService(service),
+        portFailure: this.#observer.findPortFailure(service.container.id),
+      }));
     const starting = judged.filter(({ state, observed }) => state === 'starting' && observed?.listeners);
     this.#startingIds = starting.map(({ container }) => container.id);
+    this.#assertPortsAreRead(judged);
 
     const isAnyStarting = judged.some(({ state }) => state === 'starting');
     const failed = judged.find(
@@ -178,6 +208,19 @@ class ReadinessCheck {
     const notes = judged.flatMap(({ container, remarks }) => remarks.map(({ text }) => `${container.name} ${text}`));
     const unchecked = this.#observer.listUnchecked().map((text) => `not checked: ${text}`);
     return [...notes, ...unchecked];
+  }
+
+  /** @throws StackError once the engine has failed for too long to show a service's ports */
+  #assertPortsAreRead(judged: readonly JudgedService[]): void {
+    const unread = judged.find(mayReadPortsLater);
+    if (unread === undefined) {
+      this.#unreadSince = null;
+      return;
+    }
+    this.#unreadSince ??= performance.now();
+    if (performance.now() - this.#unreadSince < unreadPortsMs) return;
+    const problem = `cannot tell whether ${unread.container.name} serves its ports: ${unread.portFailure?.message}`;
+    throw new StackError('timeout.condition', `${problem}; it keeps running, so try again`);
   }
 
   async #inspect({ id, name, mustComplete, mayKeepRunning, mayFinish }: AwaitedContainer): Promise<ObservedService> {
@@ -222,17 +265,22 @@ class ReadinessCheck {
   }
 }
 
-/** @throws StackError if one of the containers fails or disappears; the signal's reason when aborted */
+/**
+ * Returns the names of the containers whose ports can never be read, and which are therefore only known to run.
+ * @throws StackError if one of the containers fails or disappears; the signal's reason when aborted
+ */
 export async function waitForContainers(
   platform: Platform,
   awaited: readonly AwaitedContainer[],
   { detail, note, signal }: ChangeProgress,
   acceptsClosedPorts: AcceptanceCheck = async () => false,
-): Promise<void> {
-  if (awaited.length === 0) return;
+): Promise<readonly string[]> {
+  if (awaited.length === 0) return [];
   const deadline = performance.now() + timeoutMs;
   const { ms: skewMs } = await platform.skew();
   const check = new ReadinessCheck(platform, acceptsClosedPorts);
+
+  const reportObstacle = createObstacleReporter(note);
 
   // A round judges only the `pending` containers. The wait ends when a round over all of `awaited` finds them ready.
   for (let pending = awaited; ;) {
@@ -242,9 +290,9 @@ export async function waitForContainers(
     const unready = judgedHere.filter((service) => !isReady(service, Date.now() + skewMs));
     if (unready.length === 0 && isFullRound) {
       for (const text of check.listNotes(judgedHere)) note(text);
-      return;
+      return judgedHere.filter(({ portFailure }) => portFailure !== undefined).map(({ container }) => container.name);
     }
-    if (unready.length === 0) {
+    if (unready[0] === undefined) {
       // All are checked once more, because a container that was ready may have crashed since.
       pending = awaited;
       continue;
@@ -255,6 +303,7 @@ export async function waitForContainers(
     if (performance.now() > deadline)
       throw new StackError('timeout.condition', `timed out after an hour waiting for ${names}`);
     detail(`waiting for ${names}`);
+    reportObstacle(explainWait(unready[0]));
     await sleep(intervalMs);
     signal?.throwIfAborted();
   }

@@ -137,7 +137,7 @@ export const toAwaited = ({ details }: LiveContainer): AwaitedContainer => ({
   mustComplete: false,
 });
 
-export function waitFor(
+export async function waitFor(
   { dependencies, log, showOutput = () => {}, signal }: SnapshotContext,
   containers: readonly LiveContainer[],
   options: Partial<AwaitedContainer> = {},
@@ -145,7 +145,7 @@ export function waitFor(
   const awaited = containers.map((container) => ({ ...toAwaited(container), ...options }));
   const acceptsClosedPorts = async () =>
     dependencies.stackState()?.snapshot.accepted?.includes('containers.not-serving') === true;
-  return waitForContainers(
+  await waitForContainers(
     dependencies.platform,
     awaited,
     { note: log, detail: showOutput, signal },

@@ -2,9 +2,9 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { needsOwnDirectory } from '../../guard/directories.ts';
-import { drillProblemsOf } from '../../model/finding.ts';
 import type { StackState } from '../../model/view.ts';
 import { requireCapability } from '../../platform/platform.ts';
+import { isReady, membersGoal, waitUntilReady } from '../../systems/contract/actions/ready.ts';
 import { waitUnlessFailing } from '../project/readiness.ts';
 import { startInOrder } from '../start-in-order.ts';
 import {
@@ -50,17 +50,12 @@ export async function stopAll(
   await Promise.all(containers.filter(isServer).map(stop));
 }
 
-export const areServersSound = (state: StackState | null): boolean =>
-  state !== null && drillProblemsOf(state.report.verdict).length === 0;
+export const areServersSound = (state: StackState | null): boolean => state !== null && isReady(membersGoal, state);
 
-/** Long enough to recover from a crash, elect a leader and resume replication. */
-const soundTimeoutMs = 180_000;
-
-async function waitUntilSound({ dependencies, signal }: SnapshotContext): Promise<void> {
+async function waitUntilSound(context: SnapshotContext): Promise<void> {
   const since = Date.now();
-  await dependencies.refresh();
-  const isSound = (state: StackState): boolean => state.snapshot.at >= since && areServersSound(state);
-  await dependencies.waitUntil(isSound, { timeoutMs: soundTimeoutMs, what: 'the servers work', signal });
+  await context.dependencies.refresh();
+  await waitUntilReady(context, membersGoal, { since });
 }
 
 /**

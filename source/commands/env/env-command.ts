@@ -66,7 +66,9 @@ async function readEnvironment(
     env,
     project,
   });
-  const [members, systems] = await Promise.all([discover().then(addUsedDatabases), loadSystemOperations()]).finally(() => platform.close());
+  const [members, systems] = await Promise.all([discover().then(addUsedDatabases), loadSystemOperations()]).finally(
+    () => platform.close(),
+  );
   const access = filterConnectionsByCluster(flags.cluster ?? null, members.access, state);
   return { ...buildClientEnvironment(systems, { ...members, access }, state.report), isLocal: platform.local };
 }

@@ -1,11 +1,11 @@
 /** `up` and `down` on a platform that deploys the included stack by itself, which at present means Kubernetes. */
 
-import { diagnoseProject, scheduleDiagnoses } from '../../actions/project/diagnosis.ts';
+import { diagnoseProject } from '../../actions/project/diagnosis.ts';
 import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
 import { createLocalImageBuilder } from '../../actions/project/included/local-images.ts';
 import type { ProgressReporter } from '../../actions/project/progress.ts';
+import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
-import { waitUntil } from '../../base/wait.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Deployer } from '../../platform/deployment.ts';
@@ -23,8 +23,6 @@ type Context = {
   readonly progress: ProgressReporter;
   readonly signal: AbortSignal;
 };
-
-const healthTimeoutMs = 180_000;
 
 /** Connects, calls `run` with progress output, and returns the exit code. */
 async function withDeployer(options: Options, run: (context: Context) => Promise<void>): Promise<number> {
@@ -56,30 +54,10 @@ export async function up(options: UpOptions): Promise<number> {
     await confirmAndApply(options, { platform, project, effects }, () =>
       deployer.deploy({ signal, progress, withBuiltImages }),
     );
-    progress.step('health');
 
-    // Diagnoses the stack from time to time, and throws if waiting cannot make it healthy.
-    const assertNoLastingCause = scheduleDiagnoses(() =>
-      diagnoseProject(project, options.openDependencies, 'orchestrator'),
-    );
-    let reasons: readonly string[] = [];
-
-    async function isReady(): Promise<boolean> {
-      const { done = true, lines = [], isSuspect } = (await options.ready?.(project)) ?? {};
-      reasons = lines;
-      progress.detail(lines[0] ?? '');
-      if (!done) await assertNoLastingCause(isSuspect);
-      return done;
-    }
-
-    const isHealthy = await waitUntil(isReady, { intervalMs: 400, timeoutMs: healthTimeoutMs, signal });
-    signal.throwIfAborted();
-    if (!isHealthy)
-      throw new StackError(
-        'timeout.condition',
-        `the stack is not healthy after ${healthTimeoutMs / 1_000} s: ${reasons.join('; ')}`,
-      );
-    progress.done('the stack is ok');
+    const diagnose = () => diagnoseProject(project, options.openDependencies, 'orchestrator');
+    const waiting = { platform, project: { name: project }, progress, signal, diagnose };
+    await waitForHealthyServices({ ...options, ...waiting, services: [] });
   });
 }
 

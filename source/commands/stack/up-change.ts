@@ -16,7 +16,7 @@ import { OutputError } from '../../actions/project/progress.ts';
 import { waitForContainers } from '../../actions/project/readiness.ts';
 import { exists, isEnabled } from '../../actions/project/select.ts';
 import type { ProjectRequest } from '../../actions/project/types.ts';
-import { bringUp, countContainers, planProfileStart } from '../../actions/project/up/bring-up.ts';
+import { bringUp, countContainers, describeResult, planProfileStart } from '../../actions/project/up/bring-up.ts';
 import type { UpContext } from '../../actions/project/up/context.ts';
 import { toProjectEngine } from '../../actions/project/up/context.ts';
 import {
@@ -147,11 +147,16 @@ export async function startProject(context: Context): Promise<void> {
   // For a whole project, `up --compose-file` ends by waiting for a healthy verdict. `wait` then awaits only the jobs.
   const promisesVerdict = context.composeFile !== null && request.services === null;
   const waitOptions = { ...context, progress: { note: progress.note, detail: progress.detail, signal } };
+  let unread: readonly string[] = [];
   async function wait(applied: AppliedChange): Promise<void> {
     const jobs = applied.started.filter(({ mustComplete }) => mustComplete);
-    if (promisesVerdict) return waitForContainers(context.setup.platform, jobs, waitOptions.progress);
+    if (promisesVerdict) {
+      await waitForContainers(context.setup.platform, jobs, waitOptions.progress);
+      return;
+    }
     await assertNoLastingCause(context, applied);
-    return waitForChange({ ...applied, started: [...applied.started, ...listUnchangedTargets(applied)] }, waitOptions);
+    const started = [...applied.started, ...listUnchangedTargets(applied)];
+    unread = await waitForChange({ ...applied, started }, waitOptions);
   }
 
   const [applied = change] = await executeChanges([change], {
@@ -162,9 +167,9 @@ export async function startProject(context: Context): Promise<void> {
     confirmAgain: mayAsk(context) ? (next) => reviewAgain(context, next) : undefined,
     wait,
   });
-  if (promisesVerdict) await waitForVerdict(context, applied);
+  if (promisesVerdict) unread = await waitForVerdict(context, applied);
   else progress.done(summariseChanges(applied.plan.changes));
-  await printResult(context, applied);
+  await printResult(context, applied, unread);
 }
 
 /** Fails if no service is enabled, as Compose does with "no service selected". @throws StackError `precondition` */
@@ -191,15 +196,15 @@ async function assertNoLastingCause({ openDependencies }: Context, change: Prepa
 }
 
 /** With `--compose-file`, `up` promises a healthy verdict and an acknowledged test write. */
-async function waitForVerdict(context: Context, change: PreparedChange): Promise<void> {
+function waitForVerdict(context: Context, change: PreparedChange): Promise<readonly string[]> {
   const { project, progress } = context;
   progress.done('');
   const services = servicesInAnyProfile(project.file, change.facts.profiles);
-  await waitForStack({ ...context, services });
+  return waitForStack({ ...context, services });
 }
 
 /** Prints the closing line, unless only some services were started. */
-async function printResult(context: Context, change: PreparedChange): Promise<void> {
+async function printResult(context: Context, change: PreparedChange, unread: readonly string[]): Promise<void> {
   const { facts, request } = change;
   if (request.services !== null) return;
   const amount = await countContainers(
@@ -208,5 +213,5 @@ async function printResult(context: Context, change: PreparedChange): Promise<vo
   );
   const failed = listFailedJobs(change);
   const caveat = failed.length === 0 ? '' : `, but the last run of ${formatFullList(failed)} failed`;
-  context.stderr.write(`${context.project.name} is up: ${amount}${caveat}\n`);
+  context.stderr.write(`${context.project.name} ${describeResult(amount, unread)}${caveat}\n`);
 }

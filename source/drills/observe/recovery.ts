@@ -15,9 +15,9 @@ import {
 import { tallyWrites } from '../../ledger/tally.ts';
 import type { Ledger, MeasuredSystem, WriteAttempt } from '../../model/drills/ledger.ts';
 import type { LossUnknown } from '../../model/drills/outage.ts';
-import { drillProblemsOf, serverProblemsOf } from '../../model/finding.ts';
 import type { Report } from '../../model/report.ts';
 import type { StackState } from '../../model/view.ts';
+import { isReady, serversGoal } from '../../systems/contract/actions/ready.ts';
 import { maxRecoveryWaitMs } from '../../systems/contract/drills/durations.ts';
 import { causesPeerTimeouts } from '../../systems/contract/drills/fault-kinds.ts';
 import type { DrillMonitor, DrillPlan, Fault } from '../../systems/contract/drills/types.ts';
@@ -171,22 +171,15 @@ export async function waitForRedundancy(
     const targets = plan.breaks.flatMap((injection) => injection.targets);
     const targetContainers = new Set(targets.map(({ container }) => container).filter(Boolean));
 
-    const isFullyRecovered = ({ report }: StackState) =>
-      isAsHealthyAsBefore(report, before.report) && haveTargetsReturned(targetContainers, before.report, report);
+    const isFullyRecovered = (state: StackState) =>
+      isReady(serversGoal, state, { since: healedAt, before }) &&
+      haveTargetsReturned(targetContainers, before.report, state.report);
     const recoveredState = await monitor.until(isFullyRecovered, Math.max(0, deadline - performance.now()), signal);
     return isRedundantBySystem.every(Boolean) && recoveredState !== null;
   } catch (error) {
     if (signal.aborted) return false;
     throw error;
   }
-}
-
-/** If an unrelated part of the stack was unhealthy before the drill, an overall ok verdict is not required. */
-function isAsHealthyAsBefore({ verdict }: Report, before: Report): boolean {
-  if (before.verdict.level === 'ok' && serverProblemsOf(verdict).length > 0) return false;
-  // `drillProblemsOf` leaves out the problems of clients, and stopped containers that hold no member.
-  const wereMembersHealthy = drillProblemsOf(before.verdict).length === 0;
-  return !wereMembersHealthy || drillProblemsOf(verdict).every(({ system }) => system === 'containers');
 }
 
 /** Whether the targets run again. A pod may return under a new name, so for a missing name the counts are compared. */

@@ -1,5 +1,5 @@
 /** Keeps an observation of each of the user's services, for the judge in `stack/services/`. */
-import { fallbackOnStackError } from '../../base/errors.ts';
+import { fallbackOnStackError, type StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { ServiceObservation } from '../../model/service.ts';
@@ -72,6 +72,11 @@ export class ServiceObserver {
   /** Returns when the container last resumed serving a port, in epoch ms; 0 if it never has. */
   findRecoveredAt(containerId: string): number {
     return this.#entries.get(containerId)?.run.sockets.recoveredAt ?? 0;
+  }
+
+  /** Returns why the container's ports could not be read at the last look, if they could not. */
+  findPortFailure(containerId: string): StackError | undefined {
+    return this.#entries.get(containerId)?.run.failures.get('ports');
   }
 
   /** Lists what could not be read and why, as in `the ports of web: WHY`. */

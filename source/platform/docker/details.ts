@@ -92,6 +92,7 @@ export function toContainerDetails(raw: ContainerInspectResponse): ContainerDeta
     origin: originFromLabels(labels),
     ...toRoutedPorts(labels),
     ...toHealthCheckPath(raw),
+    ...(toHealth(healthOf(raw)) === 'starting' && { healthIntervalMs: toHealthIntervalMs(raw) }),
     hostname: raw.Config?.Hostname ?? '',
     createdAt: toTime(raw.Created) ?? undefined,
     lastStartAt: toTime(raw.State?.StartedAt) ?? undefined,
@@ -202,6 +203,10 @@ export const isPodmanResponse = (raw: ContainerInspectResponse): boolean =>
   raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
 
 const healthOf = (raw: ContainerInspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
+
+/** The default is 30 s (docs.docker.com/reference/dockerfile, HEALTHCHECK). */
+const toHealthIntervalMs = (raw: ContainerInspectResponse): number =>
+  (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6 || 30_000;
 
 /** If the first health check is overdue by this long, assume that health checks are not being run. */
 const overdueMs = 10_000;

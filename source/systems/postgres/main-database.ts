@@ -29,7 +29,10 @@ const sessionsQuery = `select distinct datname as name from pg_stat_activity
   where datname <> 'postgres' and host(client_addr) = any (string_to_array($1, ','))`;
 
 /** Asks a server which databases its applications are connected to, unless their variables tell. @throws StackError */
-export async function listUsedDatabases(server: MemberAccess, stack: ConnectionStringInput): Promise<readonly string[]> {
+export async function listUsedDatabases(
+  server: MemberAccess,
+  stack: ConnectionStringInput,
+): Promise<readonly string[]> {
   if (findApplicationDatabase([server], stack) !== undefined) return [];
   const addresses = listLinksToServers([server], stack)
     .flatMap(({ application }) => application.networks.map(({ address }) => address))

@@ -204,7 +204,8 @@ test('redis-cli follows the master, and does not choose between independent serv
 
 test('psql and env use the database that the application is connected to', { timeout }, async () => {
   const image = await resolveImage('postgres:17');
-  const session = 'until createdb chat_production; do sleep 0.2; done; exec psql chat_production -c "select pg_sleep(900)"';
+  const session =
+    'until createdb chat_production; do sleep 0.2; done; exec psql chat_production -c "select pg_sleep(900)"';
   const login = { PGHOST: 'db', PGUSER: 'postgres', PGPASSWORD: 's3cret' };
   const db = { image, environment: { POSTGRES_DB: 'chat', POSTGRES_PASSWORD: 's3cret' } };
   const web = { image, entrypoint: ['sh', '-c', session], environment: login };

@@ -42,7 +42,10 @@ test.each([
   [['chat_production', 'chat_test'], 'chat'],
   [[], 'chat'],
 ])('an application that names no database, and is connected to %j', (databases, expected) => {
-  const containers = [container('shop-db-1', { POSTGRES_DB: 'chat' }), container('shop-web-1', { POSTGRES_HOST: 'db' })];
+  const containers = [
+    container('shop-db-1', { POSTGRES_DB: 'chat' }),
+    container('shop-web-1', { POSTGRES_HOST: 'db' }),
+  ];
   const usedDatabases = [
     ...databases.map((database) => ({ container: 'shop-db-1', database })),
     { container: 'shop-reports-1', database: 'reports' },

@@ -1,11 +1,10 @@
 /** Runs a confirmed change of profiles: starts the new services, moves leaders, removes the old services, and waits. */
 import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
-import { serverProblemsOf } from '../../../model/finding.ts';
-import type { StackState } from '../../../model/view.ts';
 import { applyAddressChoices } from '../../../platform/compose/choose-addresses.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import { traitsOf } from '../../../platform/compose/project/traits.ts';
 import { systemNames } from '../../../systems/by-system.ts';
+import { serversGoal, waitUntilReady } from '../../../systems/contract/actions/ready.ts';
 import { undoLeftoverChanges } from '../../../systems/contract/actions/rollback.ts';
 import type { ForgetMembersStep, ProfileChangeStep } from '../../../systems/contract/actions/scale-down.ts';
 import type { ActionDependencies } from '../../../systems/contract/actions/types.ts';
@@ -185,16 +184,15 @@ async function waitForCluster(options: ProfileChangeOptions, forgetSteps: readon
   const { dependencies, log, signal } = options;
   const since = Date.now();
   await dependencies.refresh();
-  const isOk = ({ report }: StackState): boolean => serverProblemsOf(report.verdict).length === 0;
-  await dependencies
-    .waitUntil(isOk, { timeoutMs: convergeMs, what: 'the members converge', signal })
-    .catch(async (error: unknown) => {
+  await waitUntilReady({ dependencies, signal }, { ...serversGoal, timeoutMs: convergeMs }, { since }).catch(
+    async (error: unknown) => {
       if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
       const reasons = dependencies.stackState()?.report.verdict.reasons ?? [];
       for (const forget of forgetSteps.filter(({ resolves }) => reasons.length > 0 && resolves(reasons) !== null)) {
         log(`${reasons[0]?.text}: ${forget.resolves(reasons)}`);
         await forget.run(dependencies, { log, signal });
       }
-    });
+    },
+  );
   await waitForOkVerdict(options, since);
 }

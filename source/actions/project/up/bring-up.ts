@@ -4,7 +4,7 @@
  */
 
 import { StackError } from '../../../base/errors.ts';
-import { plural } from '../../../base/format.ts';
+import { formatFullList, plural } from '../../../base/format.ts';
 import { type ComposeService, servicesInAnyProfile } from '../../../platform/compose/compose-file.ts';
 import { readServiceContainers } from '../../../platform/compose/project/find.ts';
 import { listConfiguredProfiles } from '../../../platform/compose/project/profiles.ts';
@@ -82,11 +82,11 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
     const release = await context.lock();
     await removeContainersOutsideProfile({ ...context, leaving }).finally(release);
   }
-  await waitForStack(waitOptions);
+  const unread = await waitForStack(waitOptions);
 
   await cleanUp?.();
   const amount = await countContainers(context, requestProfile(context).services);
-  context.stderr.write(`${project.name} (${profile}) is up: ${amount}\n`);
+  context.stderr.write(`${project.name} (${profile}) ${describeResult(amount, unread)}\n`);
   return project;
 }
 
@@ -163,6 +163,12 @@ async function startServices(context: BringUpContext, services: readonly string[
   progress.done(await countContainers(context, services));
   return change.plan;
 }
+
+/** Completes the closing line. A project is only "up" if no service's ports were `unread`. */
+export const describeResult = (amount: string, unread: readonly string[]): string =>
+  unread.length === 0
+    ? `is up: ${amount}`
+    : `is running: ${amount}; it is unknown whether the ports of ${formatFullList(unread)} are open`;
 
 /** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
 export async function countContainers({ project, setup }: UpContext, services: readonly string[]): Promise<string> {

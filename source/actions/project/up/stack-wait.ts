@@ -14,8 +14,8 @@ type Context = UpContext &
     readonly openDependencies: ActionDependenciesOpener;
   };
 
-/** Waits for the verdict, and then for the services' ports. @throws StackError with the diagnosis */
-export async function waitForStack(context: Context): Promise<void> {
+/** Waits for the verdict, and then for the services' ports. Returns those that cannot be read. @throws StackError */
+export async function waitForStack(context: Context): Promise<readonly string[]> {
   const { setup, project, services, progress, signal } = context;
   const { platform } = setup;
   // Without `ready`, the wait is for healthy containers and not for the verdict.
@@ -23,7 +23,7 @@ export async function waitForStack(context: Context): Promise<void> {
   const diagnose = mayDiagnose ? () => diagnoseProject(project.name, context.openDependencies) : undefined;
   // Only the included stack `isRepeatable`. It needs no check for exits or ports: its members may exit until their
   // peers are up, and its health checks cover the ports.
-  if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, diagnose });
+  if (traitsOf(project).isRepeatable) return waitForHealthyServices({ ...context, platform, diagnose }).then(() => []);
 
   const isAwaited = ({ container }: ContainerDetails): boolean =>
     services.some(({ name }) => name === container.service);
@@ -49,7 +49,12 @@ export async function waitForStack(context: Context): Promise<void> {
       mustComplete: declaredJobs.includes(service ?? '') || isAwaitedJob({ services }, service ?? ''),
     }));
     const acceptance = createAcceptanceCheck(project.name, context.openDependencies);
-    await waitForContainers(platform, awaited, { note: progress.note, detail: progress.detail, signal }, acceptance);
+    return await waitForContainers(
+      platform,
+      awaited,
+      { note: progress.note, detail: progress.detail, signal },
+      acceptance,
+    );
   } catch (error) {
     throw await addDiagnosis(error, project.name, context.openDependencies);
   }

@@ -13,6 +13,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import { assignReplicaNames } from '../../../platform/replicas.ts';
 import { orderByCause } from '../../../stack/causes/groups.ts';
 import { mayHaveLastingCause } from '../../../stack/causes/lasting.ts';
+import { isReady, stackGoal, stackTimeoutMs } from '../../../systems/contract/actions/ready.ts';
 import { type Diagnosis, describeCause, scheduleDiagnoses } from '../diagnosis.ts';
 import { formatStepDuration, OutputError, type ProgressReporter, type ProgressRow } from '../progress.ts';
 import { readLastLines } from '../readiness.ts';
@@ -32,10 +33,11 @@ export async function checkStackReadiness(monitor: Monitor): ReturnType<Readines
   assertValidProjectFiles(view.snapshot);
   // A test write confirms a verdict that is ok. Once one has been sent, the snapshot has `testWrites`, and it is
   // repeated whatever the verdict: a failed one keeps the verdict from being ok until another succeeds.
-  if (view.report.verdict.level === 'ok' || view.snapshot.testWrites !== undefined) await monitor.sendTestWrites();
-  const { report, snapshot } = monitor.store.get() ?? view;
+  if (isReady(stackGoal, view) || view.snapshot.testWrites !== undefined) await monitor.sendTestWrites();
+  const state = monitor.store.get() ?? view;
+  const { report, snapshot } = state;
   return {
-    done: report.verdict.level === 'ok',
+    done: isReady(stackGoal, state),
     lines: orderByCause(report.verdict.reasons).map(({ text }) => text),
     isSuspect: mayHaveLastingCause(problemsOf(report.verdict), snapshot),
   };
@@ -63,7 +65,16 @@ type ServiceRow = ProgressRow & { readonly details?: ContainerDetails };
  * @throws StackError with the causes and their fixes, on timeout or as soon as waiting cannot help
  */
 export async function waitForHealthyServices(options: HealthWaitOptions): Promise<void> {
-  const { platform, project, services, progress, ready, signal, timeoutMs = 180_000, intervalMs = 400 } = options;
+  const {
+    platform,
+    project,
+    services,
+    progress,
+    ready,
+    signal,
+    timeoutMs = stackTimeoutMs,
+    intervalMs = 400,
+  } = options;
   const deadline = performance.now() + timeoutMs;
   const assertNoLastingCause = scheduleDiagnoses(options.diagnose);
   progress.step('health');
@@ -83,7 +94,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
     const { done = unhealthy.length === 0, lines = [], isSuspect } = (await ready?.(project.name)) ?? {};
     progress.rows(rows);
     const summary = `${rows.length - unhealthy.length} of ${rows.length} healthy`;
-    progress.detail(lines[0] === undefined ? summary : `${summary}; ${lines[0]}`);
+    progress.detail([...(rows.length > 0 ? [summary] : []), ...lines.slice(0, 1)].join('; '));
     if (done) return progress.done(ready === undefined ? summary : 'the stack is ok');
 
     await options.assertMayRecover?.(containers);

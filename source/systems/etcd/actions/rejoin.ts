@@ -6,8 +6,8 @@ import { problemsOf } from '../../../model/finding.ts';
 import type { StackState } from '../../../model/view.ts';
 import { requireCapability } from '../../../platform/platform.ts';
 import { findStorageArea } from '../../../platform/storage.ts';
-import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
 import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { createSystemGoal, createTargetGoal, waitUntilReady } from '../../contract/actions/ready.ts';
 import { createMemberTarget, describeWipe, respondingMemberNames } from '../../contract/actions/targets.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../contract/actions/types.ts';
 import { configWithoutFiles } from '../../find/config.ts';
@@ -262,8 +262,8 @@ export const etcdRejoinAction: Action = {
 
     const since = Date.now();
     const target = createMemberTarget('etcd', context.targets[0]?.member ?? service, before);
-    await waitUntilHealthy(context, target, since);
-    await waitUntilSystemStable(context, 'etcd', { before, since });
+    await waitUntilReady(context, createTargetGoal(target), { since, before: context.stackState });
+    await waitUntilReady(context, createSystemGoal('etcd'), { since, before });
     return `${service} is a member again`;
   },
 };

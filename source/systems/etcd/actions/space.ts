@@ -4,8 +4,8 @@ import { recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../../../base/
 import { formatBytes, formatList } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
 import { openEtcdGateway } from '../../clients/etcd-api/gateway.ts';
-import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
 import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { createSystemGoal, createTargetGoal, waitUntilReady } from '../../contract/actions/ready.ts';
 import {
   createMemberTarget,
   findMemberAccess,
@@ -58,8 +58,11 @@ async function defragmentAll(context: ActionRunContext): Promise<number> {
     await callEtcdMember(dependencies, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
     // A NOSPACE alarm outlasts this wait, because it is disarmed only after all members are defragmented.
-    const after = await waitUntilHealthy(context, createMemberTarget('etcd', name, before), since, before);
-    await waitUntilSystemStable(context, 'etcd', { before, since });
+    const after = await waitUntilReady(context, createTargetGoal(createMemberTarget('etcd', name, before)), {
+      since,
+      before,
+    });
+    await waitUntilReady(context, createSystemGoal('etcd'), { since, before });
 
     const from = sizeOf(name, before);
     const to = sizeOf(name, after);

@@ -1,7 +1,7 @@
 import { pollUntilTrue } from '../../../base/wait.ts';
 import type { StackState } from '../../../model/view.ts';
-import { waitUntilHealthy } from '../../contract/actions/health.ts';
 import { createActionPreview } from '../../contract/actions/preview.ts';
+import { createTargetGoal, waitUntilReady } from '../../contract/actions/ready.ts';
 import { createMemberTarget, describeWipe } from '../../contract/actions/targets.ts';
 import type { Action } from '../../contract/actions/types.ts';
 import { patroniLeadership } from '../leadership.ts';
@@ -80,7 +80,10 @@ export const reinitialiseReplicaAction: Action = {
     const waitOptions = { timeoutMs: copyTimeoutMs, what, signal };
     await dependencies.waitUntil((now) => isStreamingSince(name, now, since), waitOptions);
     log(what);
-    await waitUntilHealthy(context, createMemberTarget('patroni', name, stackState), Date.now());
+    await waitUntilReady(context, createTargetGoal(createMemberTarget('patroni', name, stackState)), {
+      since: Date.now(),
+      before: stackState,
+    });
     return `${name} has a new copy of the data and is streaming`;
   },
 };

@@ -3,8 +3,8 @@ import { formatList } from '../../../base/format.ts';
 import { pollUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { StackState } from '../../../model/view.ts';
-import { healthyTimeoutMs, waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
 import { createActionPreview } from '../../contract/actions/preview.ts';
+import { createSystemGoal, createTargetGoal, healthyTimeoutMs, waitUntilReady } from '../../contract/actions/ready.ts';
 import { createMemberTarget, formatTargetNames, sortForShutdown } from '../../contract/actions/targets.ts';
 import type { Action, ActionRunContext, ActionTarget } from '../../contract/actions/types.ts';
 import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
@@ -34,8 +34,8 @@ async function restartOne(context: ActionRunContext, name: string, body: object)
   await sendPatroniChange(connection, { method: 'POST', path: '/restart', body }, restartTimeoutMs);
 
   const since = Date.now();
-  await waitUntilHealthy(context, createMemberTarget('patroni', name, before), since, before);
-  await waitUntilSystemStable(context, 'patroni', { before, since, isStable: isReplicationRestored });
+  await waitUntilReady(context, createTargetGoal(createMemberTarget('patroni', name, before)), { since, before });
+  await waitUntilReady(context, createSystemGoal('patroni', isReplicationRestored), { since, before });
   log(`Postgres on ${name} restarted`);
   return connection;
 }

@@ -1,7 +1,7 @@
 import { formatList, roleDisplayName } from '../../../base/format.ts';
 import type { StackState } from '../../../model/view.ts';
-import { waitUntilHealthy, waitUntilSystemStable } from '../../contract/actions/health.ts';
 import { createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { createSystemGoal, createTargetGoal, waitUntilReady } from '../../contract/actions/ready.ts';
 import { performSwitchover } from '../../contract/actions/switchover.ts';
 import { createMemberTarget } from '../../contract/actions/targets.ts';
 import type { Action } from '../../contract/actions/types.ts';
@@ -49,8 +49,11 @@ export const patroniSwitchoverAction: Action = {
     const since = Date.now();
     await performSwitchover(context, patroniLeadership, { to: choice });
     if (oldLeader !== null)
-      await waitUntilHealthy(context, createMemberTarget('patroni', oldLeader, stackState), since);
-    await waitUntilSystemStable(context, 'patroni', { before: stackState, since, isStable: isReplicationRestored });
+      await waitUntilReady(context, createTargetGoal(createMemberTarget('patroni', oldLeader, stackState)), {
+        since,
+        before: stackState,
+      });
+    await waitUntilReady(context, createSystemGoal('patroni', isReplicationRestored), { since, before: stackState });
     return `${choice} is now the leader, and ${oldLeader} is a replica`;
   },
 };

@@ -9,7 +9,6 @@ import { StackError, toProblem } from '../../../base/errors.ts';
 import { formatBytes, formatList } from '../../../base/format.ts';
 import { joinShellWords, quoteForShell } from '../../../base/quoting.ts';
 import type { StackState } from '../../../model/view.ts';
-import { waitUntilSystemStable } from '../../contract/actions/health.ts';
 import {
   inPlaceChoice,
   type RestoreSettings,
@@ -17,6 +16,7 @@ import {
   throwAsUnchanged,
 } from '../../contract/actions/operations.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
+import { createSystemGoal, waitUntilReady } from '../../contract/actions/ready.ts';
 import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../contract/actions/types.ts';
 import { restoreVersionProblem, type ScannedDump, scanArchive, scanDumpFile } from '../backup/restore-file.ts';
 import { type PsqlTarget, restorePsqlArgv } from '../backup/restore-psql.ts';
@@ -217,8 +217,8 @@ export const createRestoreAction = (
     const isSingleServer = system.name === 'postgres' && before.report.postgres?.members.length === 1;
     if (!isSingleServer) {
       log('waiting for the replicas');
-      const stability = { before, since: Date.now(), isStable };
-      await waitUntilSystemStable(context, system.name, stability).catch((error: unknown) => {
+      const goal = createSystemGoal(system.name, isStable);
+      await waitUntilReady(context, goal, { since: Date.now(), before }).catch((error: unknown) => {
         const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
         throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
       });
