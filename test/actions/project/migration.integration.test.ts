@@ -91,3 +91,10 @@ test('up --compose-file also runs the job if nothing has changed', async () => {
   expect(result.code, result.stdout + result.stderr).toBe(0);
   expect(events).toEqual({ 'migrate-1': 'start' });
 });
+
+test('a migration that fails is not told to run the migrations', async () => {
+  project.write('shop/migrations/4.js', migration("alterTable('ordres', (table) => table.text('note'))"));
+  const { code, stderr } = await project.paws('up --build --yes');
+  expect(code, stderr).toBe(1);
+  expect(stderr).toContain('fix: Correct the name in the statement of migrate');
+});
