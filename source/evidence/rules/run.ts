@@ -68,7 +68,7 @@ async function searchCluster(
   if (first === undefined) return [];
 
   const around = clusterAround(first, context.snapshot);
-  const causes = await context.facts.settle((read) => {
+  const causes = await context.facts.judge((read) => {
     const whole = toRuleInput(system, context, read);
     const toSubjects = (members: typeof around.cluster) =>
       members.flatMap(([name, member]) => whole.membersOf(name).filter(({ polled }) => polled === member));

@@ -55,8 +55,10 @@ export type ReadFact = <T>(fact: MemberFact<T>, member: MemberId) => T | null;
 export type FactReads = {
   /** Runs a pure function until the facts that it asks for have been read. It may get them from an earlier inspection. */
   settle<T>(use: (read: ReadFact) => T): Promise<T>;
-  /** Like `settle`, but a problem is always confirmed with facts from this inspection. */
-  judge(rule: (read: ReadFact) => readonly Finding[]): Promise<readonly Finding[]>;
+  /** Like `settle`, but whatever is more than a note is confirmed with facts from this inspection. */
+  judge<T extends Pick<Finding, 'code'> & Partial<Finding>>(
+    rule: (read: ReadFact) => readonly T[],
+  ): Promise<readonly T[]>;
 };
 
 /** The values of facts by `toFactKey`. */

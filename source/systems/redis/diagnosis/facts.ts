@@ -51,7 +51,7 @@ export async function readSettings(
 }
 
 export const redisSettings = defineRedisFact(
-  { name: 'redis.settings', describe: (member) => `the settings of ${member}` },
+  { name: 'redis.settings', describe: (member) => `the settings of ${member}`, maxAgeMs: expensiveCheckIntervalMs },
   readSettings,
 );
 
