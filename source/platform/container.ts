@@ -86,6 +86,9 @@ export type UninspectedContainer = ContainerSummary & { readonly failure: Proble
 
 export type ListedContainer = ContainerDetails | UninspectedContainer;
 
+/** A container from a list in which only some were to be inspected. */
+export type PartlyListedContainer = ListedContainer | ContainerSummary;
+
 /** What only the details of a container show. It is read on request, and may hold secrets. */
 export type ContainerConfiguration = {
   /** The variables as they are declared, if `env` has more than that. */

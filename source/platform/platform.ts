@@ -15,7 +15,9 @@ import type {
   ContainerDetails,
   ContainerEvent,
   ContainerProcess,
+  ContainerSummary,
   ListedContainer,
+  PartlyListedContainer,
   UninspectedContainer,
 } from './container.ts';
 import type { Deployer } from './deployment.ts';
@@ -225,6 +227,10 @@ export type Platform = Partial<Capabilities> & {
   list(scope?: ListScope): Promise<readonly ContainerDetails[]>;
   /** Also lists the containers that could not be inspected. Absent if `list` needs no request for each container. */
   listAll?(): Promise<readonly ListedContainer[]>;
+  /** Like `listAll`, but inspects only the containers that the caller needs, and returns the summaries of the others. */
+  readonly listPartly?:
+    | ((needsDetails: (summary: ContainerSummary) => boolean) => Promise<readonly PartlyListedContainer[]>)
+    | undefined;
   /** Returns each container's condition by its id, in one request. It shows the changes that `events` has missed. */
   readonly listConditions?: (() => Promise<ReadonlyMap<string, ContainerCondition>>) | undefined;
   /** The containers that `list` leaves out, because the user lets a change go on without their details. */
@@ -388,8 +394,9 @@ export function readOrAbsent<T>(read: () => Promise<T>, absent: T): Promise<T> {
 
 export type ContainerCondition = Pick<ContainerDetails['container'], 'state'> & { readonly isUnhealthy: boolean };
 
-export const isUninspected = (listed: ListedContainer): listed is UninspectedContainer => 'failure' in listed;
-export const isInspected = (listed: ListedContainer): listed is ContainerDetails => !isUninspected(listed);
+export const isUninspected = (listed: PartlyListedContainer): listed is UninspectedContainer => 'failure' in listed;
+export const isInspected = (listed: PartlyListedContainer): listed is ContainerDetails =>
+  'argv' in listed && !isUninspected(listed);
 
 /** Describes why a container could not be inspected, with the engine's own error message if there is one. */
 export function describeFailedInspection(name: string, { kind, message, cause }: Problem): string {

@@ -1,10 +1,12 @@
 import { createServer, type ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
+import { listForSelection } from '../../source/commands/target/select.ts';
 import type { ContainerEvent } from '../../source/platform/container.ts';
 import { connectEngines } from '../../source/platform/docker/connect.ts';
 import { listAllContainersOn } from '../../source/platform/listing.ts';
 import type { ContainerPlatform } from '../../source/platform/platform.ts';
-import { isUninspected } from '../../source/platform/platform.ts';
+import { isInspected, isUninspected } from '../../source/platform/platform.ts';
+import { listStackNames } from '../../source/systems/find/stacks.ts';
 import { listenForTest } from '../helpers/listen.ts';
 import { loadCapturedInspects } from './containers.ts';
 import { errorWith } from './error-with.ts';
@@ -24,6 +26,27 @@ test('lists 300 containers', async () => {
   const engine = await connected({ '/containers/json': listed(ids), ...inspected(ids) });
   const names = (await engine.list()).map(({ container }) => container.name);
   expect(names.toSorted()).toEqual(ids.toSorted());
+  engine.close();
+});
+
+test('to select a stack, only the containers without a project and those that the caller needs are inspected', async () => {
+  const labelsOf = (service: string) => ({
+    'com.docker.compose.project': 'shop',
+    'com.docker.compose.service': service,
+    'com.docker.compose.container-number': '1',
+  });
+  const services = listed(['web', 'db']).map((entry) => ({ ...entry, Labels: labelsOf(entry.Id) }));
+  const routes = { '/containers/json': [...services, ...listed(['plain'])], '/containers/db/json': hangs };
+  const engine = await connected({ ...routes, ...inspected(['web', 'plain']) });
+  const list = await listForSelection(engine, ({ container }) => container.service === 'web');
+  expect(
+    list
+      .filter(isInspected)
+      .map(({ container }) => container.id)
+      .toSorted(),
+  ).toEqual(['plain', 'web']);
+  expect(list.filter(isUninspected)).toEqual([]);
+  expect(listStackNames(list)).toEqual(['shop']);
   engine.close();
 });
 

@@ -19,9 +19,9 @@ export function execCommand(context: CommandDependencies<ExecFlags>): Promise<nu
   const options = toSessionOptions(flags);
   const engineFlags = [...options.engineFlags, ...(flags.privileged ? ['--privileged'] : [])];
   const command = { name: sanitizeLine(argv[0] ?? ''), argv, env: {} };
-  return withStack(context, (stack) =>
-    runInService(stack, service, command, { ...options, engineFlags, index: flags.index }),
-  );
+  const run = (stack: OpenStack) =>
+    runInService(stack, service, command, { ...options, engineFlags, index: flags.index });
+  return withStack(context, run, service);
 }
 
 export const listStackContainers = ({ all, project }: OpenStack): readonly ContainerDetails[] =>

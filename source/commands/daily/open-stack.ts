@@ -7,8 +7,8 @@ import { displayName } from '../../base/replicas.ts';
 import type { Container } from '../../base/topology.ts';
 import { startAddressPrefix } from '../../config/startup.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
-import { isInspected, type Platform } from '../../platform/platform.ts';
+import type { ContainerDetails, ContainerSummary } from '../../platform/container.ts';
+import { isInspected, isUninspected, type Platform } from '../../platform/platform.ts';
 import { selectStack } from '../../systems/find/select-stack.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { createSessionDependencies } from '../console-dependencies.ts';
@@ -21,15 +21,16 @@ export type OpenStack = SessionDependencies & {
   readonly platform: Platform;
   /** Null for servers that are given by address. */
   readonly project: string | null;
-  /** The containers of the whole engine. */
+  /** The containers of the whole engine, or at least those of the service that the command names. */
   readonly all: readonly ContainerDetails[];
   readonly signal: AbortSignal;
 };
 
-/** Selects the stack, and returns the exit code of `use`. @throws StackError */
+/** Selects the stack, and returns the exit code of `use`. Name the `service` if no other is needed. @throws StackError */
 export async function withStack(
   context: CommandDependencies,
   use: (stack: OpenStack) => Promise<number>,
+  service?: string,
 ): Promise<number> {
   const { flags, env, program, stderr } = context;
   const { host = null } = flags;
@@ -37,14 +38,21 @@ export async function withStack(
   const signal = context.createMutationSignal();
   const exitCode = await runUntilAborted(signal, async () => {
     const platform = await connectPlatform({ host, env });
-    const listed = await listForSelection(platform);
+    const isNeeded = ({ container }: ContainerSummary): boolean =>
+      service === undefined || [container.service, container.name].includes(service);
+    const listed = await listForSelection(platform, isNeeded);
     const isByAddress = flags.config !== undefined || host?.startsWith(startAddressPrefix) === true;
     const query = { purpose: 'change', project: flags.project ?? null, env } as const;
     const project = isByAddress ? query.project : (await selectStack(listed, query)).name;
     announceProject(stderr, project ?? '');
     const session = createSessionDependencies(platform, { host, env, program, project: () => project });
+    const inspected = listed.filter(isInspected);
+    const hasService = inspected.some(
+      ({ container, origin }) => container.project === project && container.service === service && !origin.isOneOff,
+    );
     // Without the details of one of the stack's containers, the wrong one could be chosen.
-    const all = listed.every(isInspected) ? listed : await platform.list(project ?? []);
+    const isEnough = inspected.length === listed.length || (hasService && !listed.some(isUninspected));
+    const all = isEnough ? inspected : await platform.list(project ?? []);
     return { ...session, platform, project, all, signal };
   })
     .then((stack) => use(stack).finally(() => stack.platform.close()))

@@ -6,9 +6,9 @@ import { startAddressPrefix } from '../../config/startup.ts';
 import { parseEngineHostname } from '../../platform/address.ts';
 import { publishesOnThisMachine } from '../../platform/compose/preflight.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { ContainerDetails, ListedContainer } from '../../platform/container.ts';
+import type { ContainerDetails, ContainerSummary, PartlyListedContainer } from '../../platform/container.ts';
 import { listAllContainersOn } from '../../platform/listing.ts';
-import { isInspected, isUninspected, type Platform } from '../../platform/platform.ts';
+import { isInspected, type Platform } from '../../platform/platform.ts';
 import { type StackQuery, selectStack } from '../../systems/find/select-stack.ts';
 import { attachProcessLists } from '../../systems/find/stack-discovery.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
@@ -30,15 +30,22 @@ export const listEngine = (options: Options): Promise<EngineListing> =>
     return { all, engineHost: isHere ? null : (parseEngineHostname(platform.address) ?? platform.machine.name) };
   });
 
-/** Lists what `selectStack` needs. Only the processes of containers without a project show whether those are a stack. */
-export async function listForSelection(platform: Platform): Promise<readonly ListedContainer[]> {
-  const listed = await retryOnce(() => listAllContainersOn(platform));
+/**
+ * Lists what `selectStack` needs, and the details that the caller asks for. The engine's list names each container's
+ * project. Only the details and processes of containers without a project show whether those are a stack.
+ */
+export async function listForSelection(
+  platform: Platform,
+  needsDetails: (summary: ContainerSummary) => boolean = () => false,
+): Promise<readonly PartlyListedContainer[]> {
+  const isNeeded = (summary: ContainerSummary): boolean => summary.container.project === null || needsDetails(summary);
+  const listed = await retryOnce(() => platform.listPartly?.(isNeeded) ?? listAllContainersOn(platform));
   const inspected = await attachProcessLists(platform, listed.filter(isInspected), plainStackName);
-  return [...inspected, ...listed.filter(isUninspected)];
+  return [...inspected, ...listed.filter((entry) => !isInspected(entry))];
 }
 
 /** Lists the engine's containers for `selectStack`. @throws StackError */
-export const listCandidates = (options: Options): Promise<readonly ListedContainer[]> =>
+export const listCandidates = (options: Options): Promise<readonly PartlyListedContainer[]> =>
   withEngine(options, listForSelection);
 
 /** Returns the stack's name; undefined for servers that are given by address, or if there is no stack. @throws StackError */

@@ -5,7 +5,13 @@ import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
 import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
-import type { ContainerDetails, ContainerEvent, ContainerSummary, ListedContainer } from '../container.ts';
+import type {
+  ContainerDetails,
+  ContainerEvent,
+  ContainerSummary,
+  ListedContainer,
+  PartlyListedContainer,
+} from '../container.ts';
 import { demuxExecStream } from '../demux.ts';
 import { resolveContainerEndpoint } from '../endpoints.ts';
 import { listInspected } from '../listing.ts';
@@ -117,7 +123,17 @@ class ContainerReader {
   }
 
   async listAll(): Promise<readonly ListedContainer[]> {
-    const summaries = await this.#listSummaries();
+    return this.#inspectAll(await this.#listSummaries());
+  }
+
+  async listPartly(needsDetails: (summary: ContainerSummary) => boolean): Promise<readonly PartlyListedContainer[]> {
+    const { needed = [], others = [] } = Object.groupBy(await this.#listSummaries(), (entry) =>
+      needsDetails(toContainerSummary(entry)) ? 'needed' : 'others',
+    );
+    return [...(await this.#inspectAll(needed)), ...others.map(toContainerSummary)];
+  }
+
+  async #inspectAll(summaries: readonly ListEntry[]): Promise<readonly ListedContainer[]> {
     // The workers share this iterator, so each container is inspected once.
     const queue = summaries.values();
     const containers: ListedContainer[] = [];
@@ -309,6 +325,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     },
     list: (scope) => listInspected(engine, scope),
     listAll: () => containers.listAll(),
+    listPartly: (needsDetails) => containers.listPartly(needsDetails),
     listConditions: () => containers.listConditions(),
     inspectImage: (nameOrId) => inspectImage(docker, nameOrId),
     hasVolumes: async (project) => {

@@ -26,7 +26,17 @@ type Recognition = { readonly role: ContainerRole; readonly reason: string };
 /** Identifies a container's system by its program, image, environment or ports, never by its name. Null if none. */
 export const recogniseContainerRole = (details: Recognisable): ContainerRole => recogniseContainer(details).role;
 
+/** Each step of a discovery asks about every container again, and a container's details never change. */
+const recognitions = new WeakMap<Recognisable, Recognition>();
+const conclusiveRoles = new WeakMap<Recognisable, ContainerRole | undefined>();
+
 export function recogniseContainer(details: Recognisable): Recognition {
+  const recognition = recognitions.get(details) ?? recogniseAnySystem(details);
+  recognitions.set(details, recognition);
+  return recognition;
+}
+
+function recogniseAnySystem(details: Recognisable): Recognition {
   const other = recogniseExceptPostgres(details);
   const hasLabel = details.origin.system !== undefined;
   if (other.role !== null || hasLabel) return other;
@@ -92,8 +102,10 @@ const unrecognised: Recognition = {
  * Returns the role if the container's label, command or processes identify it for certain. Null means that they rule
  * out a role, and undefined that they leave it open.
  */
-export const conclusiveContainerRole = (details: Recognisable): ContainerRole | undefined =>
-  recogniseConclusively(details)?.role;
+export function conclusiveContainerRole(details: Recognisable): ContainerRole | undefined {
+  if (!conclusiveRoles.has(details)) conclusiveRoles.set(details, recogniseConclusively(details)?.role);
+  return conclusiveRoles.get(details);
+}
 
 /** Whether its command ends by starting a server that holds data, or one that such a server depends on. */
 export function startsStatefulServer({ argv, env }: Pick<Recognisable, 'argv' | 'env'>): boolean {

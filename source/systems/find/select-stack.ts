@@ -11,7 +11,7 @@ import { readComposeFlags, startupEnvVarNames } from '../../config/startup.ts';
 import { isWithin, listAncestors } from '../../platform/compose/project/folders.ts';
 import type { Selection } from '../../platform/compose/project/select.ts';
 import { isFromShippedFolder } from '../../platform/compose/shipped.ts';
-import type { ListedContainer } from '../../platform/container.ts';
+import type { PartlyListedContainer } from '../../platform/container.ts';
 import { readProjectFileIn } from './project-config.ts';
 import { listStackNames } from './stacks.ts';
 
@@ -28,6 +28,7 @@ export type StackQuery = {
   readonly folder?: string | null | undefined;
   readonly cwd?: string;
   readonly env: NodeJS.ProcessEnv;
+  readonly warn?: (text: string) => void;
 };
 
 export type SelectedStack = {
@@ -42,7 +43,7 @@ export type SelectedStack = {
  * `all` lists the containers of the whole engine. Where the rule does not decide, the error has the code
  * `usage.ambiguous-stack`, and a person may then be asked. @throws StackError `usage`, `precondition`
  */
-export async function selectStack(all: readonly ListedContainer[], query: StackQuery): Promise<SelectedStack> {
+export async function selectStack(all: readonly PartlyListedContainer[], query: StackQuery): Promise<SelectedStack> {
   if (query.project !== null) return { name: query.project, folder: query.folder ?? null };
 
   // A namespace's containers come from no folder.
@@ -53,8 +54,8 @@ export async function selectStack(all: readonly ListedContainer[], query: StackQ
 }
 
 /** Returns null outside any project. The code for Compose is loaded on first use, because addresses never need it. */
-async function selectInFolder(all: readonly ListedContainer[], query: StackQuery): Promise<SelectedStack | null> {
-  const { env, purpose, cwd = process.cwd() } = query;
+async function selectInFolder(all: readonly PartlyListedContainer[], query: StackQuery): Promise<SelectedStack | null> {
+  const { env, purpose, cwd = process.cwd(), warn = warnOnce } = query;
   const folder = query.folder ?? cwd;
   const { selectProject } = await import('../../platform/compose/project/select.ts');
   const selection = await selectProject({ ...query, containers: all });
@@ -74,7 +75,7 @@ async function selectInFolder(all: readonly ListedContainer[], query: StackQuery
   if (purpose === 'watch') {
     // Compose too shows the containers of a folder with the same name.
     if (selection.otherFolder !== null)
-      warnOnce(sanitizeLine(`the project "${name}" was started from ${selection.otherFolder}, not from this folder`));
+      warn(sanitizeLine(`the project "${name}" was started from ${selection.otherFolder}, not from this folder`));
   } else {
     const { assertStartedFromFolder } = await import('../../platform/compose/project/advice.ts');
     await assertStartedFromFolder(selection, { folder, env, deletesData: purpose === 'delete' });
@@ -84,7 +85,7 @@ async function selectInFolder(all: readonly ListedContainer[], query: StackQuery
 
 /** Returns the name that `--compose-file`, `COMPOSE_PROJECT_NAME` or the nearest project file gives, or null. */
 async function findGivenName(
-  all: readonly ListedContainer[],
+  all: readonly PartlyListedContainer[],
   selection: Selection | null,
   query: StackQuery,
 ): Promise<string | null> {
@@ -104,7 +105,7 @@ async function findGivenName(
  * print its passwords. `folder` is the file's. @throws StackError `precondition`
  */
 function checkFoundName(
-  all: readonly ListedContainer[],
+  all: readonly PartlyListedContainer[],
   { name, folder }: { readonly name: string; readonly folder: string | null },
   { purpose, env }: StackQuery,
 ): string {
@@ -120,7 +121,7 @@ function checkFoundName(
   throw new StackError('precondition.foreign-project', sanitizeLine(message));
 }
 
-function selectOutsideProject(all: readonly ListedContainer[], query: StackQuery): SelectedStack {
+function selectOutsideProject(all: readonly PartlyListedContainer[], query: StackQuery): SelectedStack {
   const { purpose, env } = query;
   // The variable may come from `./.env`.
   if (env.PAWS_PROJECT)

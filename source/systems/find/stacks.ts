@@ -1,7 +1,7 @@
 /** Groups an engine's containers into stacks. select-stack.ts says which of them the user means. */
 import { type ContainerRole, defaultNetworks, plainStackName } from '../../base/topology.ts';
 import { isObservabilityContainer } from '../../platform/compose/shipped.ts';
-import type { ContainerDetails, ListedContainer } from '../../platform/container.ts';
+import type { ContainerDetails, PartlyListedContainer } from '../../platform/container.ts';
 import { isInspected } from '../../platform/platform.ts';
 import { recogniseContainerRole } from './recognise.ts';
 
@@ -31,7 +31,7 @@ export const listStacks = (all: readonly ContainerDetails[]): readonly Container
  * Names the engine's stacks: every Compose project, running or stopped, and the containers without a project if one of
  * them may be a member. What `up --observe` adds is a part of the included stack.
  */
-export function listStackNames(all: readonly ListedContainer[]): readonly string[] {
+export function listStackNames(all: readonly PartlyListedContainer[]): readonly string[] {
   const services = all.filter((listed) => !listed.origin.isOneOff && !isObservabilityContainer(listed));
   const projects = new Set(services.map(({ container }) => container.project).filter((name) => name !== null));
   const plain = services.filter(({ container }) => container.project === null);

@@ -71,6 +71,7 @@ export function createSwarmEngine(engine: ContainerPlatform, nodes: () => readon
     listAll: view.listAll,
     // One engine's containers are not the swarm's slots.
     listConditions: undefined,
+    listPartly: undefined,
     inspect: view.inspect,
     events: (signal, opened) => watchSwarmEvents(engine, view, signal, opened),
     pastEvents: async (since, until) => (await engine.pastEvents(since, until)).map(toSlotEvent),
