@@ -38,14 +38,11 @@ export class LogTail {
   async read(signal: AbortSignal): Promise<void> {
     const tail = this.#isFirstRead ? maxKeptLines : budget.lines;
     const lines: TimedLine[] = [];
-    // Node.js 24 never frees a signal that `AbortSignal.any` has derived in two steps from `AbortSignal.timeout`.
-    const deadline = new AbortController();
-    const timer = setTimeout(() => deadline.abort(), readTimeoutMs).unref();
+    const deadline = AbortSignal.timeout(readTimeoutMs);
     try {
-      await this.#stream({ tail }, AbortSignal.any([signal, deadline.signal]), lines, () => true);
+      await this.#stream({ tail }, AbortSignal.any([signal, deadline]), lines, () => true);
     } finally {
-      clearTimeout(timer);
-      this.#isFlooded = lines.length >= tail || deadline.signal.aborted;
+      this.#isFlooded = lines.length >= tail || deadline.aborted;
       this.isSampled = !this.#isFirstRead && lines.length >= tail;
       this.#onLines(lines, this.#isFirstRead && this.#isFlooded);
       this.#isFirstRead = false;

@@ -30,7 +30,7 @@ export type SearchThreadOptions = {
   readonly readCpuMs?: (() => number) | undefined;
 };
 
-/** Returns the CPU time of the whole process, because a worker's own is available only from Node.js 22.19 and 24.6. */
+/** Returns the CPU time of the whole process, because `worker.cpuUsage` does not answer while native code runs. */
 function readProcessCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

@@ -1,5 +1,6 @@
+import { subscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Server, Socket } from 'node:net';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 
 export type PrivateListener = { readonly server: Server; readonly port: number };
 
@@ -39,19 +40,14 @@ export async function openPrivateListener(onConnection: (socket: Socket) => void
 const outgoing = new Set<Socket>();
 let isTracking = false;
 
-/**
- * Starts to record outgoing sockets, including those that client libraries create themselves. The diagnostics channel
- * `net.client.socket` cannot do this: in early releases of Node.js 22 it omits `tls.connect()`.
- */
+/** Starts to record outgoing sockets, including those that client libraries create themselves. */
 function trackOwnConnections(): void {
   if (isTracking) return;
   isTracking = true;
-  Socket.prototype.connect = new Proxy(Socket.prototype.connect, {
-    apply(connect, socket: Socket, args) {
-      socket.once('close', () => outgoing.delete(socket));
-      outgoing.add(socket);
-      return Reflect.apply(connect, socket, args);
-    },
+  subscribe('net.client.socket', (message) => {
+    const { socket } = message as { readonly socket: Socket };
+    socket.once('close', () => outgoing.delete(socket));
+    outgoing.add(socket);
   });
 }
 
