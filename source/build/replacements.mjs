@@ -34,6 +34,12 @@ const replacements = [
       };`,
   },
   {
+    // Saves 20 ms of `status`. pg logs in with Web Crypto, which is slow to load and takes a thread for each step.
+    specifier: /^\.\/utils$/,
+    importer: /pg.lib.crypto.sasl\.js$/,
+    contents: `export * from '../systems/postgres/scram-crypto.ts';`,
+  },
+  {
     // Saves 13 ms for each key in a menu (mean of 90 keys).
     specifier: /^@alcalzone\/ansi-tokenize$/,
     importer: /ink.build.output\.js$/,

@@ -4,7 +4,7 @@
  * commands/status/launch.ts runs with V8's code cache. test/package/status-script.integration.test.ts covers both.
  */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { build } from 'esbuild';
 
@@ -22,15 +22,31 @@ const omitOtherCommands = {
   },
 };
 
-/** A script cannot import, so each of Node's modules is reached through a CommonJS module that requires it. */
+/**
+ * A script cannot import, so each of Node's modules is reached through a module that requires it. That module names its
+ * exports, so that esbuild keeps only the used ones. Of a CommonJS module, each importer would copy them all at run time.
+ */
 const requireBuiltins = {
   name: 'require built-in modules',
   setup({ onLoad, onResolve }) {
     const filter = new RegExp(`^(node:.*|${builtinModules.join('|')})$`);
-    onResolve({ filter }, ({ kind, path }) => (kind === 'require-call' ? undefined : { path, namespace: 'builtin' }));
-    onLoad({ filter, namespace: 'builtin' }, ({ path }) => ({ contents: `module.exports = require('${path}');` }));
+    onResolve({ filter }, ({ kind, path }) =>
+      kind === 'require-call' ? undefined : { path: path.replace('node:', ''), namespace: 'builtin' },
+    );
+    onLoad({ filter, namespace: 'builtin' }, ({ path }) => {
+      const names = Object.keys(process.getBuiltinModule(`node:${path}`));
+      const exports = names.map(
+        (name, index) =>
+          `const v${index} = /* @__PURE__ */ (() => builtin.${name})(); export { v${index} as ${name} };`,
+      );
+      return { contents: `const builtin = require('node:${path}'); export default builtin; ${exports.join('\n')}` };
+    });
   },
 };
+
+/** esbuild leaves other characters in regular expressions. One of them would double the script's size in memory. */
+const escapeNonAscii = (code) =>
+  code.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** `options` are those of the command's own bundle. */
 export async function buildStatusScript(options) {
@@ -47,7 +63,9 @@ export async function buildStatusScript(options) {
     plugins: [omitOtherCommands, ...options.plugins, requireBuiltins],
   });
 
-  const hash = createHash('sha256').update(readFileSync(outfile)).digest('hex');
+  const script = escapeNonAscii(readFileSync(outfile, 'utf8'));
+  writeFileSync(outfile, script);
+  const hash = createHash('sha256').update(script).digest('hex');
   await build({
     ...options,
     entryPoints: ['source/commands/status/launch.ts'],

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { Action, ActionTarget } from '../../source/systems/contract/actions/types.ts';
+import { parseComposeFile } from '../helpers/compose-file.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
 import {
   container,

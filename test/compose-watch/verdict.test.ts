@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Container } from '../../source/base/topology.ts';
 import type { ServiceWatch, WatchActivity } from '../../source/model/compose-watch.ts';
-import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
+import { parseComposeFile } from '../helpers/compose-file.ts';
 import { container, healthySnapshot } from '../helpers/snapshots.ts';
 
 function judge(activity: WatchActivity, change: Partial<Container>, more: Partial<ServiceWatch> = {}): string {

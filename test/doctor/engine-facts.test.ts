@@ -6,13 +6,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { RunSubprocess } from '../../source/base/process/run.ts';
 import { readMachineFacts } from '../../source/doctor/doctor-facts.ts';
 import type { ComposeProject } from '../../source/platform/compose/compose.ts';
-import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import { listPortsToPublish } from '../../source/platform/compose/preflight.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { findDriftedContainers } from '../../source/platform/docker/deploy/drift.ts';
 import { readEngineFacts } from '../../source/platform/docker/diagnostics.ts';
 import { findStaleNatRules } from '../../source/platform/docker/stale-nat-rules.ts';
 import type { Platform } from '../../source/platform/platform.ts';
+import { parseComposeFile } from '../helpers/compose-file.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { containerWith } from '../platform/containers.ts';
 

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { EngineFacts } from '../../source/platform/diagnostics.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import type { DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts, MachineFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
+import { parseComposeFile } from '../helpers/compose-file.ts';
 import { healthySnapshot, now, withChanges, withContainerFields } from '../helpers/snapshots.ts';
 import { fullStack } from '../platform/containers.ts';
 

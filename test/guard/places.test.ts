@@ -12,7 +12,6 @@ import { describeRefusal, guardChanges } from '../../source/guard/guard.ts';
 import { readStackStorage, toMemberData } from '../../source/guard/storage.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerChange } from '../../source/model/guard.ts';
-import { parseComposeFile } from '../../source/platform/compose/parse-compose-file.ts';
 import type { ResolvedLaunchService } from '../../source/platform/compose/project/compare.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import { toContainerDetails } from '../../source/platform/docker/details.ts';
@@ -23,6 +22,7 @@ import { patroniDataRules } from '../../source/systems/patroni/data.ts';
 import { postgresDataRules } from '../../source/systems/postgres/data.ts';
 import { redisDataRules } from '../../source/systems/redis/data.ts';
 import * as sessions from '../../source/systems/redis/probes/session.ts';
+import { parseComposeFile } from '../helpers/compose-file.ts';
 
 /**
  * `mount` is `SOURCE:TARGET[:SUBPATH]`, and has no source for an anonymous volume. `env` comes from the image, and

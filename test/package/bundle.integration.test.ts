@@ -39,12 +39,13 @@ test('the lock file names no registry', () => {
 });
 
 // Every end-to-end test runs dockerode without ssh2 and BuildKit. This fails if an update bypasses a replacement.
-test('the bundle replaces exactly five modules', () => {
+test('the bundle replaces exactly six modules', () => {
   expect(new Set(inputs.filter((input) => input.startsWith('replaced:')))).toEqual(
     new Set([
       'replaced:node:http',
       'replaced:ssh2',
       'replaced:./session',
+      'replaced:./utils',
       'replaced:string-width',
       'replaced:@alcalzone/ansi-tokenize',
     ]),

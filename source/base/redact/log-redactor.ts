@@ -24,8 +24,11 @@ export function setStackVariables(envs: readonly Variables[]): void {
  * the `knownSecrets`, and whatever looks like a secret, such as `token=…`.
  */
 export function createLogRedactor(env: Variables, knownSecrets: Iterable<string> = []): (line: string) => string {
-  const findKnownSecrets = createSecretFinder(listSecretTexts(env, knownSecrets));
+  const known = [...knownSecrets];
+  // Most redactors never get a line.
+  let findKnownSecrets: typeof findStackSecrets | undefined;
   return (line) => {
+    findKnownSecrets ??= createSecretFinder(listSecretTexts(env, known));
     const text = redactLoggedSql(line);
     // All searches see the same text, because masking one secret could hide the name that gives away another.
     return maskSpans(text, [...findKnownSecrets(text), ...findStackSecrets(text), ...findSecrets(text)], mask);

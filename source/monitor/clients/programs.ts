@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { setImmediate } from 'node:timers/promises';
 import { sanitizeLine } from '../../base/format.ts';
 import { readLinkOrEmpty, readTextOrNull } from '../../platform/address.ts';
 import { parseTcpConnections, readTcpSocketTables, type TcpConnectionEnd } from '../../platform/processes.ts';
@@ -101,40 +101,60 @@ const socketsHeldBy = (owner: Owner): readonly (readonly [string, Owner])[] =>
  */
 export function listSocketInodes(pid: number, maxFiles = Number.POSITIVE_INFINITY): readonly string[] {
   const folder = `/proc/${pid}/fd`;
-  try {
-    const files = readdirSync(folder);
-    return files.length > maxFiles ? [] : files.map((fd) => readSocketInode(`${folder}/${fd}`));
-  } catch {
-    return []; // the process has exited
-  }
+  const files = listDirectory(folder);
+  return files.length > maxFiles ? [] : files.map((fd) => readSocketInode(`${folder}/${fd}`));
 }
 
 // Errors are ignored: a process may exit while it is read, and other users' processes deny permission.
-const listDirectory = (path: string): Promise<readonly string[]> => readdir(path).catch(() => []);
+function listDirectory(path: string): readonly string[] {
+  try {
+    return readdirSync(path);
+  } catch {
+    return [];
+  }
+}
 
 const readSocketInode = (path: string): string => /^socket:\[(\d+)\]$/.exec(readLinkOrEmpty(path))?.[1] ?? '';
 
-/** Searches the processes in our network namespace, newest first, until the owners of all inodes are found. */
+/** Searches the processes in our network namespace until the owners of all inodes are found. */
 async function findOwners(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string, Owner | null>> {
   const ownersByInode = new Map<string, Owner | null>();
   if (inodes.size === 0) return ownersByInode;
 
-  // Rule out our own connections first. They may close during the search, which would then read every process in vain.
-  for (const inode of listSocketInodes(process.pid)) if (inodes.has(inode)) ownersByInode.set(inode, null);
-  if (ownersByInode.size === inodes.size) return ownersByInode;
-
-  const pids = (await listDirectory('/proc')).map(Number).filter(Number.isInteger);
-  const network = readLinkOrEmpty('/proc/self/ns/net');
-  for (const pid of pids.sort((a, b) => b - a)) {
-    // Kernel threads have no executable.
-    if (readLinkOrEmpty(`/proc/${pid}/ns/net`) !== network || readLinkOrEmpty(`/proc/${pid}/exe`) === '') continue;
-    const files = await listDirectory(`/proc/${pid}/fd`);
-    const heldInodes = files.map((fd) => readSocketInode(`/proc/${pid}/fd/${fd}`)).filter((inode) => inodes.has(inode));
+  function search(pid: number): void {
+    const heldInodes = listSocketInodes(pid).filter((inode) => inodes.has(inode));
     const program = heldInodes.length === 0 ? null : identifyProgram(pid);
     for (const inode of heldInodes) ownersByInode.set(inode, program && { pid, program });
+  }
+
+  // Our own connections go first, and then docker-proxy's, which continue them. No event is handled until those are
+  // found, because a connection that has closed meanwhile would make the search read every process in vain.
+  search(process.pid);
+  if (ownersByInode.size === inodes.size) return ownersByInode;
+  const { proxies = [], others = [] } = groupProcesses();
+  for (const pid of proxies) search(pid);
+
+  const network = readLinkOrEmpty('/proc/self/ns/net');
+  for (const pid of others) {
     if (ownersByInode.size === inodes.size) break;
+    if (readLinkOrEmpty(`/proc/${pid}/ns/net`) !== network) continue;
+    search(pid);
+    await setImmediate();
   }
   return ownersByInode;
+}
+
+/** Groups the processes, newest first. A kernel thread has no executable, and another user's process hides it. */
+function groupProcesses(): Partial<Record<'proxies' | 'others' | 'unreadable', number[]>> {
+  const pids = listDirectory('/proc').map(Number).filter(Number.isInteger);
+  return Object.groupBy(
+    pids.sort((a, b) => b - a),
+    (pid) => {
+      const executable = readLinkOrEmpty(`/proc/${pid}/exe`);
+      if (executable === '') return 'unreadable';
+      return executable.endsWith('/docker-proxy') ? 'proxies' : 'others';
+    },
+  );
 }
 
 /** Whether the command line runs a member. A proxy does not count, because it is a client of the database. */

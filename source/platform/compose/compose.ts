@@ -20,7 +20,6 @@ import { parseYamlMapping } from '../../config/yaml.ts';
 import type { ComposeFile } from './compose-file.ts';
 import { type ComposeFilePaths, readComposeFiles, shippedComposeFiles, toComposeFilePaths } from './compose-files.ts';
 import { type ComposeVariables, interpolateVariables } from './compose-variables.ts';
-import { parseComposeFile } from './parse-compose-file.ts';
 import { type ModelQuery, readComposeModel } from './read-model.ts';
 import { type AdjustableAddresses, readAdjustableAddresses } from './saved-addresses.ts';
 import { secretsFilePath } from './secrets.ts';
@@ -85,19 +84,14 @@ export async function loadComposeProject(options: {
   Object.assign(variables, addresses?.saved);
 
   const location = { ...files, envFiles, name: explicitName };
-  const tracesVariables = stack !== undefined;
-  const file =
-    tracesVariables && overrides.length === 0
-      ? parseComposeFile(text, variables)
-      : await readComposeModel({
-          location,
-          texts,
-          variables,
-          tracesVariables,
-          env: options.env,
-          config: createConfigRunner(location, options),
-        });
-  if (file === null) throw new StackError('usage.invalid-compose-file', `${path} is not a valid compose file`);
+  const file = await readComposeModel({
+    location,
+    texts,
+    variables,
+    tracesVariables: stack !== undefined,
+    env: options.env,
+    config: createConfigRunner(location, options),
+  });
 
   const name = explicitName ?? normalizeName(file.name || basename(folder));
   return { name, path, overrides, folder, envFiles, isShipped, file, variables, addresses };

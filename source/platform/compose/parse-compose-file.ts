@@ -3,19 +3,12 @@
  * forms if Compose could not interpolate it. So have the included stack's files, which are needed before Compose is installed.
  */
 import { arrayOrEmpty, isUnknownRecord, recordOrEmpty } from '../../base/fields.ts';
-import { parseYamlMapping } from '../../config/yaml.ts';
 import type { ComposeFile, ComposeService, DeclaredNetwork, PublishedPort, ServiceDependency } from './compose-file.ts';
 import { type ComposeVariables, interpolateVariables, parseSingleVariableName } from './compose-variables.ts';
 import { listRequiredVariables, splitPort, splitWords, toEnvironmentMap, toStringMap } from './templates.ts';
 
 /** Matches a value that consists of one such variable, or of a variable that has one as its default. */
 const onlyRequiredVariablePattern = /^\$\{(\w+)(?::?\?[^}]*|:-\$\{\w+:?\?[^}]*\})\}$/;
-
-/** Reads one of paws-top's own files; null if it is invalid. */
-export function parseComposeFile(text: string, variables: ComposeVariables): ComposeFile | null {
-  const raw = parseYamlMapping(text, { maxAliasCount: 10_000 });
-  return isUnknownRecord(raw?.services) ? toComposeFile(raw, variables, [text]) : null;
-}
 
 /** `texts` are the files that the model was made from. */
 export function toComposeFile(

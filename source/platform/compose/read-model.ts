@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { cacheDir } from '../../base/cache-dir.ts';
 import { ignoreError, logIgnoredError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
-import { recordOrEmpty } from '../../base/fields.ts';
+import { isUnknownRecord, recordOrEmpty } from '../../base/fields.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines, type SubprocessResult } from '../../base/process/run.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
-import { findYamlErrorLine } from '../../config/yaml.ts';
+import { findYamlErrorLine, parseYamlMapping } from '../../config/yaml.ts';
 import { readTextOrNull } from '../address.ts';
 import { readStoredText, writePrivateFile } from '../state-dir.ts';
 import type { ComposeFile } from './compose-file.ts';
@@ -27,7 +27,7 @@ export type ModelQuery = {
   readonly texts: readonly string[];
   readonly variables: ComposeVariables;
   readonly env: NodeJS.ProcessEnv;
-  /** The caller needs to know which variable sets a port or a password. */
+  /** The files are paws-top's own, and the caller needs to know which variable sets a port or a password. */
   readonly tracesVariables: boolean;
   /** Runs `docker compose config` with these further flags. */
   config(flags: readonly string[]): Promise<SubprocessResult>;
@@ -47,11 +47,18 @@ export async function readComposeModel(query: ModelQuery): Promise<ComposeFile> 
 
   let answer = key && readCached(path, key);
   if (answer === null) {
-    answer = await ask(query);
+    answer = query.tracesVariables && texts.length === 1 ? parseOwnFile(query) : await ask(query);
     if (key !== null && !haveFilesChanged(times))
       await writeCached(path, key, answer).catch(ignoreError("cache Compose's model"));
   }
   return toComposeFile(answer.model, answer.isInterpolated ? {} : variables, texts);
+}
+
+/** The included stack is needed before Compose is installed. */
+function parseOwnFile({ location, texts: [text = ''] }: ModelQuery): Answer {
+  const model = parseYamlMapping(text, { maxAliasCount: 10_000 });
+  if (isUnknownRecord(model?.services)) return { model, isInterpolated: false };
+  throw new StackError('usage.invalid-compose-file', `${location.path} is not a valid compose file`);
 }
 
 /**

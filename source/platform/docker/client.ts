@@ -8,6 +8,9 @@ import { ignoreError } from '../../base/debug.ts';
 import { connectUnixSocket, type EngineAddressCandidate, parseEngineHostname, readTextOrNull } from '../address.ts';
 import type { SshConnection } from '../ssh/connection.ts';
 
+/** A new connection costs more CPU time than a request, and a round trip. This many containers are inspected at once. */
+const keepAliveOptions = { keepAlive: true, maxFreeSockets: 16 };
+
 /** Creates a Docker client. Unused options are set to undefined, or docker-modem would take them from DOCKER_HOST. */
 export function createDockerClient(
   { address, certificates }: EngineAddressCandidate,
@@ -24,13 +27,10 @@ export function createDockerClient(
   if (socketPath !== undefined) {
     // For an ssh address, `socketPath` is only a placeholder: the agent connects to the tunnel's local socket.
     const findPath = async (): Promise<string> => (tunnel === null ? socketPath : (await tunnel.open()).socket);
-    const maxFreeSockets = tunnel === null ? 4 : 16;
-    return createClient({ protocol: 'http', socketPath }, createSocketAgent(findPath, maxFreeSockets));
+    return createClient({ protocol: 'http', socketPath }, createSocketAgent(findPath));
   }
 
   const target = { host: parseEngineHostname(address), port: new URL(address).port || '443', pathPrefix: '/' };
-  // Keep connections alive: with a remote engine, each new one costs at least one round trip.
-  const keepAliveOptions = { keepAlive: true, maxFreeSockets: 16 };
   if (address.startsWith('tcp:')) return createClient({ ...target, protocol: 'http' }, new Agent(keepAliveOptions));
 
   const [ca, cert, key] = ['ca', 'cert', 'key'].map(
@@ -53,8 +53,8 @@ export async function dockerCliEnvironment(
   return { DOCKER_HOST: host, CONTAINER_HOST: host, DOCKER_CONTEXT: '', ...tls };
 }
 
-function createSocketAgent(findPath: () => Promise<string>, maxFreeSockets: number): Agent {
-  return Object.assign(new Agent({ keepAlive: true, maxFreeSockets }), {
+function createSocketAgent(findPath: () => Promise<string>): Agent {
+  return Object.assign(new Agent(keepAliveOptions), {
     createConnection(_: unknown, done: (error: unknown, socket?: Socket) => void): undefined {
       findPath()
         .then(connectUnixSocket)

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readJobAnswers } from '../../../source/actions/jobs/answers.ts';
 import { redirectWarnings } from '../../../source/base/warnings.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 
 function createShop() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-jobs-'));

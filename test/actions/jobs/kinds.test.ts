@@ -3,11 +3,11 @@
 import { expect, test } from 'vitest';
 import type { Topology } from '../../../source/base/topology.ts';
 import { isJob } from '../../../source/platform/compose/jobs.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { judgeService } from '../../../source/stack/services/state.ts';
 import type { ServiceInput } from '../../../source/stack/services/types.ts';
 import { withServiceFacts } from '../../../source/systems/find/project/describe.ts';
 import { startsStatefulServer } from '../../../source/systems/find/recognise.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { containerWith } from '../../platform/containers.ts';
 
 type Situation = Partial<{

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { profileActions } from '../../../source/actions/project/profile/actions.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { fullStack } from '../../platform/containers.ts';
 import { fakeActionDependencies, stateFromSnapshot } from '../fake-dependencies.ts';

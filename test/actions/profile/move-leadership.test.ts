@@ -4,7 +4,7 @@ import { moveLeadership } from '../../../source/actions/project/profile/move-lea
 import { removeServiceContainers } from '../../../source/actions/project/remove-services.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { includedProjectWith } from '../../helpers/fake-compose.ts';
 import { healthySnapshot, noLeader, withChanges } from '../../helpers/snapshots.ts';
 import { errorWith } from '../../platform/error-with.ts';

@@ -5,8 +5,8 @@ import { loadSystemOperations } from '../../../source/actions/operable-systems.t
 import { isChangeStillSettling } from '../../../source/actions/project/profile/plan-input.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import type { ComposeFile } from '../../../source/platform/compose/compose-file.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { stackStateOf } from '../../drills/stack-state.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { includedProjectWith } from '../../helpers/fake-compose.ts';
 import * as h from '../../helpers/snapshots.ts';
 import { planProfile, type StackFacts } from './plan-profile.ts';

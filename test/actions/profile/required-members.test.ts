@@ -4,7 +4,6 @@ import { expect, test } from 'vitest';
 import { listDeclaredMembers } from '../../../source/actions/project/profile/declared-members.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { listProjectVolumes } from '../../../source/platform/docker/cli-queries.ts';
 import {
   parsePatroniStoredState,
@@ -16,6 +15,7 @@ import {
   requiredRedisServicesByRole,
   requiredRedisServicesBySavedState,
 } from '../../../source/systems/redis/last-master.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { errorWith } from '../../platform/error-with.ts';
 
 const shipped = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});

@@ -8,7 +8,7 @@ import {
   servicesInProfile,
 } from '../../../source/platform/compose/compose-file.ts';
 import { interpolateVariables } from '../../../source/platform/compose/compose-variables.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { errorWith } from '../error-with.ts';
 
 function read(text: string, variables: Record<string, string> = {}): ComposeFile {

@@ -2,7 +2,6 @@ import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import type { ComposeProject } from '../../../source/platform/compose/compose.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import {
   checkFreeDisk,
   checkFreeMemory,
@@ -13,6 +12,7 @@ import {
 import { parseEngineNetworks } from '../../../source/platform/docker/networks.ts';
 import { findProcessListeningOn, parseListeningInodes } from '../../../source/platform/listeners/port-holder.ts';
 import { cidrsOverlap, parseRoutes } from '../../../source/platform/networks.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { hasProc } from '../../helpers/proc.ts';
 import { containerWith } from '../containers.ts';
 import { errorWith } from '../error-with.ts';

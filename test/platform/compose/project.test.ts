@@ -10,7 +10,6 @@ import { loadComposeProject } from '../../../source/platform/compose/compose.ts'
 import type { ComposeFile, ComposeService } from '../../../source/platform/compose/compose-file.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
 import { isJob } from '../../../source/platform/compose/jobs.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import type { ResolvedLaunchService } from '../../../source/platform/compose/project/compare.ts';
 import { formatComposeCommand, openProjectEngine } from '../../../source/platform/compose/project/config.ts';
 import { findComposeProject } from '../../../source/platform/compose/project/find.ts';
@@ -25,6 +24,7 @@ import {
 import { selectProject } from '../../../source/platform/compose/project/select.ts';
 import { observeVariables } from '../../../source/platform/compose/project/shell-values.ts';
 import { stackStateDir, writePrivateFile } from '../../../source/platform/state-dir.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { includedProjectWith } from '../../helpers/fake-compose.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { containerWith } from '../containers.ts';

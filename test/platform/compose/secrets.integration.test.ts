@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { ensureSecrets, secretsFilePath } from '../../../source/platform/compose/secrets.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { containerWith } from '../containers.ts';
 import { passwordsWithSpecialCharacters } from '../special-passwords.ts';
 

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import { ensureSecrets, removeSecrets, secretsFilePath } from '../../../source/platform/compose/secrets.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { writePrivateFile } from '../../../source/platform/state-dir.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { containerWith } from '../containers.ts';
 import { passwordsWithSpecialCharacters } from '../special-passwords.ts';
 

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import type { ContainerRole } from '../../../source/base/topology.ts';
 import { listClientConnections } from '../../../source/commands/cluster-connections.ts';
 import type { DiscoveredStack } from '../../../source/model/access.ts';
-import { parseComposeFile } from '../../../source/platform/compose/parse-compose-file.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import { toContainerDetails } from '../../../source/platform/docker/details.ts';
 import { withNetworkLosses } from '../../../source/systems/find/network-loss.ts';
+import { parseComposeFile } from '../../helpers/compose-file.ts';
 
 const file = parseComposeFile(
   `

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../../source/base/errors.ts';
 import type { MemberAccess } from '../../../../source/model/access.ts';
-import { parseComposeFile } from '../../../../source/platform/compose/parse-compose-file.ts';
 import { etcdRejoinAction } from '../../../../source/systems/etcd/actions/rejoin.ts';
 import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-dependencies.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
+import { parseComposeFile } from '../../../helpers/compose-file.ts';
 import { healthySnapshot, stopped, withChanges } from '../../../helpers/snapshots.ts';
 import { containerWith } from '../../../platform/containers.ts';
 import { accessTo } from '../../fake-server.ts';

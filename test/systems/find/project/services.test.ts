@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { toComposeFilePaths } from '../../../../source/platform/compose/compose-files.ts';
-import { parseComposeFile } from '../../../../source/platform/compose/parse-compose-file.ts';
 import { describeServices } from '../../../../source/systems/find/project/describe.ts';
+import { parseComposeFile } from '../../../helpers/compose-file.ts';
 import { details } from '../../../helpers/fake-engine.ts';
 
 type Situation = { services: object; running: string; configured?: string; profilesOff?: string[]; seen?: string[] };
