@@ -7,13 +7,7 @@ import process from 'node:process';
 import { debug } from './base/debug.ts';
 import { errorCodeOf, StackError, shellExitCodes, toProblem } from './base/errors.ts';
 import { isUtf8Locale } from './base/locale.ts';
-import {
-  enableOptimizingCompiler,
-  enforceHeapBudget,
-  keepHeapSmall,
-  releaseCompileCacheSoon,
-  stopYoungGenerationGrowth,
-} from './base/low-memory.ts';
+import { enableOptimizingCompiler, keepHeapSmall } from './base/low-memory.ts';
 import type { ParsedArguments } from './commands/arguments.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
 import type { CommandName, FlagsOf } from './commands/command-table.ts';
@@ -29,7 +23,6 @@ import {
 import { createInterruptSignal, ignoreClosedOutput } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
 import { withSettings } from './commands/screen-flags.ts';
-import type { StatusFlags } from './commands/status/declaration.ts';
 import { setComposeFlags } from './config/startup.ts';
 import { hasAbandonedCleanups, hasJournalLeftovers } from './journal/leftovers.ts';
 import type { Monitor } from './monitor/types.ts';
@@ -126,9 +119,7 @@ async function applyFlags(parsed: ParsedArguments): Promise<StartFlags> {
     const { applyComposeFiles } = await import('./commands/stack/user-files.ts');
     applyComposeFiles(parsed.composeFiles, env);
   }
-  // Tune V8: for speed in a command, and for low memory use on the screen.
   if (!isInteractive || command !== null) enableOptimizingCompiler();
-  else stopYoungGenerationGrowth();
 
   const loadScreen = async () => (await import('./ui/run.tsx')).loadUiModules();
   const opensScreen = isInteractive && (command === null || command === 'replay');
@@ -144,15 +135,13 @@ async function runScreen(flags: ScreenFlags, leftoverFaults: readonly JournalEnt
   const [{ runTerminalUi }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
-    loadMonitor(flags, { isContinuous: true, keepsPast: true, followsProject: true, sharesVerdict: true }),
+    loadMonitor(flags, { isContinuous: true, keepsPast: true, followsProject: true, sharesReports: true }),
   ]);
   const options = { flags, env, program, version: version(), monitor, leftoverFaults, openDrillMonitor };
   const { close, ...features } = await createScreenDependencies(options);
 
   const onFirstFrame = (): void => {
     keepHeapSmall();
-    releaseCompileCacheSoon();
-    enforceHeapBudget(() => monitor.store.get()?.report.verdict.level === 'ok');
     monitor.start();
   };
 
@@ -165,21 +154,11 @@ async function runScreen(flags: ScreenFlags, leftoverFaults: readonly JournalEnt
   return code;
 }
 
-/** `status --line` first asks an open screen, so that it loads none of the monitoring code if one answers. */
-async function runStatus(dependencies: CommandDependencies<StatusFlags>): Promise<number> {
-  const { flags, env, stdout } = dependencies;
-  const answer = flags.line ? await (await import('./commands/status/ask-screen.ts')).askOpenScreens(flags, env) : null;
-  if (answer === null) return (await import('./commands/status/status-command.ts')).statusCommand(dependencies);
-
-  await stdout.write(`${answer.line}\n`);
-  return answer.exitCode;
-}
-
 /** Loads the code that runs a command and returns its exit code. */
 type Loader<OwnFlags> = () => Promise<(dependencies: CommandDependencies<OwnFlags>) => Promise<number>>;
 
 const loaders: { readonly [Name in Exclude<CommandName, 'help' | 'completion'>]: Loader<FlagsOf<Name>> } = {
-  status: async () => runStatus,
+  status: async () => (await import('./commands/status/status-command.ts')).statusCommand,
   exec: async () => (await import('./commands/daily/exec.ts')).execCommand,
   run: async () => (await import('./commands/daily/run.ts')).runCommand,
   psql: async () => (await import('./commands/daily/client.ts')).createClientCommand('psql'),

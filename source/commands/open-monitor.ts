@@ -33,8 +33,8 @@ export type OpenMonitorOptions = {
   readonly ignoresUntrustedFiles?: boolean;
   /** Tracks a Compose project through `down`, `up` and edits. Otherwise, removed members are reported as missing. */
   readonly followsProject?: boolean;
-  /** Listens on a socket, so that `status --line` can get the verdict from this process. */
-  readonly sharesVerdict?: boolean;
+  /** Listens on a socket, so that `status` can have this process check the stack. */
+  readonly sharesReports?: boolean;
   /** The command line that starts this program as the heartbeat's watchdog. */
   readonly program?: readonly string[];
 };
@@ -75,7 +75,7 @@ export function openMonitor({
   ignoresJournal = false,
   ignoresUntrustedFiles = false,
   followsProject = false,
-  sharesVerdict = false,
+  sharesReports = false,
   program,
 }: OpenMonitorOptions & {
   readonly flags: Pick<GlobalFlags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly'> & {
@@ -115,10 +115,11 @@ export function openMonitor({
     ...(isContinuous ? { loadSubscriptions } : {}),
     heartbeat: flags.readOnly ? null : heartbeat,
     inspector: {
-      async load() {
+      async load({ isReadOnly = flags.readOnly } = {}) {
         const { createInspector } = await import('../evidence/inspector.ts');
         const { createFailoverTracker } = await import('../drills/report/failovers.ts');
-        return (options) => createInspector(options, createFailoverTracker({ ...options, env }), flags);
+        const settings = { ...flags, readOnly: isReadOnly };
+        return (options) => createInspector(options, createFailoverTracker({ ...options, env }), settings);
       },
       isContinuous,
     },
@@ -150,12 +151,12 @@ export function openMonitor({
       findInitiator = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });
   }
-  // Start to answer `status --line` once the monitor has published its first state.
-  if (sharesVerdict) {
+  // Start to answer `status` once the monitor has published its first state.
+  if (sharesReports) {
     const unsubscribe = monitor.store.subscribe(async () => {
       unsubscribe();
-      const { shareVerdict } = await import('./status/share-verdict.ts');
-      await shareVerdict({ monitor, flags, env, selectStack }).catch(ignoreError('listen for status --line'));
+      const { shareReports } = await import('./status/share-report.ts');
+      await shareReports({ monitor, flags, env, selectStack }).catch(ignoreError('listen for status'));
     });
   }
   return isContinuous ? outliveInternalErrors(monitor) : monitor;
@@ -163,7 +164,7 @@ export function openMonitor({
 
 /**
  * Creates the monitor's `discover`, which remembers the stack that it has found, so that later calls stay with it.
- * `selectStack` names the stack that a command in another folder would select, for `status --line`.
+ * `selectStack` names the stack that a command in another folder would select, for `status`.
  */
 function createDiscovery(
   flags: Pick<GlobalFlags, 'project'> & Pick<StackScope, 'containers'>,
@@ -180,11 +181,11 @@ function createDiscovery(
   /** What the previous discovery was given; null before the first one. */
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
-  const discover: MonitorOptions['discover'] = async (platform, details, stack, uninspected) => {
+  const discover: MonitorOptions['discover'] = async (platform, details, stack, uninspected, isThorough) => {
     // A continuous monitor does not usually wait for Compose to parse the project's files. It does if it has found no
     // stack so far. One that appears then is starting, and only its files show that its servers are not simply down.
     const awaitsStack = latest !== null && !hasFoundStack;
-    const skipSlowCompose = isContinuous && !awaitsStack;
+    const skipSlowCompose = isContinuous && !awaitsStack && !isThorough;
     latest = { platform, details };
     const { runStackDiscovery } = await import('../systems/find/stack-discovery.ts');
     if (followsProject && watch === undefined) {
@@ -212,7 +213,11 @@ function createDiscovery(
     const { attachProcessLists } = await import('../systems/find/stack-discovery.ts');
     const { selectStack: select } = await import('../systems/find/select-stack.ts');
     const all = await attachProcessLists(latest.platform, latest.details, null);
-    const { name, isDefault } = await select(all, { purpose: 'watch', project: null, env, cwd });
+    // A warning is meant for that command, which then has to make the selection itself.
+    const warnings: string[] = [];
+    const warn = (text: string): void => void warnings.push(text);
+    const { name, isDefault } = await select(all, { purpose: 'watch', project: null, env, cwd, warn });
+    if (warnings.length > 0) return null;
     return isDefault ? '' : name;
   }
   return { discover, selectStack };

@@ -2,7 +2,7 @@
 declare const BUILD_COMMIT: string | null | undefined;
 
 /** The commit that was built, with `-dirty` if it had uncommitted changes; null if it is unknown. */
-const buildCommit: string | null = typeof BUILD_COMMIT === 'string' ? BUILD_COMMIT : null;
+export const buildCommit: string | null = typeof BUILD_COMMIT === 'string' ? BUILD_COMMIT : null;
 
 /** Returns the output of `--version`. The commit goes to stderr, because scripts read stdout as a plain version. */
 export function describeVersion(version: string): { readonly text: string; readonly stderr?: string } {

@@ -55,11 +55,6 @@ export type ComposeFlags = {
 export const readComposeFlags = (env: NodeJS.ProcessEnv): ComposeFlags =>
   JSON.parse(env[startupEnvVarNames.composeFlags] ?? '{}');
 
-export function hasFileFlags(env: NodeJS.ProcessEnv): boolean {
-  const { composeFile, envFiles } = readComposeFlags(env);
-  return composeFile !== undefined || envFiles !== undefined;
-}
-
 /** Replaces any flags that were inherited from another process of paws-top. */
 export function setComposeFlags(env: NodeJS.ProcessEnv, flags: ComposeFlags): void {
   if (Object.values(flags).some(Boolean)) env[startupEnvVarNames.composeFlags] = JSON.stringify(flags);

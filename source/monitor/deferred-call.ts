@@ -16,6 +16,7 @@ export function createDeferredCall(run: () => void) {
     schedule(ms: number): void {
       timer ??= setTimeout(fire, ms).unref();
     },
+    isScheduled: (): boolean => timer !== null,
     stop,
   };
 }

@@ -19,6 +19,8 @@ type DiscoveryListener = {
   /** Returns null once the monitor has stopped. */
   readWatch(): PlatformWatcher | null;
   isHealthy(): boolean;
+  /** Whether discovery must wait for everything that it reads. */
+  isThorough(): boolean;
   /** Loads what a stack needs, before it is passed to `onDiscovered`. */
   prepare(discovered: DiscoveredStack): Promise<void>;
   /** `current` adds the members that have gone missing, and the containers' present states. */
@@ -137,7 +139,14 @@ export class DiscoveryFollower {
       try {
         const stackName = this.#isStackChosen ? this.stack?.topology.stack || null : null;
         const neverInspected = watch.uninspected.filter(({ detailsAt }) => detailsAt === null);
-        const discovering = this.#options.discover(watch.platform, watch.details, stackName, neverInspected);
+        const isThorough = this.#listener.isThorough();
+        const discovering = this.#options.discover(
+          watch.platform,
+          watch.details,
+          stackName,
+          neverInspected,
+          isThorough,
+        );
         const discovered = await failIfHung(discovering, 'discovery');
         await this.#listener.prepare(discovered);
         this.#apply(discovered);

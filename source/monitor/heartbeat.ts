@@ -6,7 +6,6 @@ import type { Report } from '../model/report.ts';
 import type { Snapshot } from '../model/snapshot.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import { listCutOffMembers } from '../stack/cut-off-members.ts';
-import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { TunnelProblemCheck } from './members/poller.ts';
@@ -172,14 +171,6 @@ function findFirstClusterLeader(report: Report, system: SystemName): string | nu
   const { leader }: System = systems[system];
   const firstCluster = report[system];
   return (firstCluster && leader?.(firstCluster)) ?? null;
-}
-
-/** Whether the heartbeat, which has one leader for each system, reaches every server that gets a single test write. */
-export function isCoveredByHeartbeat(report: Report, cluster?: string | null): boolean {
-  if (report.clusters !== undefined) return false;
-  return systemNames.every((system) =>
-    listWriteTargets(report, system, cluster).every((name) => name === findFirstClusterLeader(report, system)),
-  );
 }
 
 export type Heartbeat = {

@@ -18,6 +18,7 @@ import { setCancellableTimeout, startCountdown } from '../base/wait.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
 import type { WatchStatus } from '../model/compose-watch.ts';
+import type { Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState } from '../model/view.ts';
 import type { ContainerEvent } from '../platform/container.ts';
@@ -62,6 +63,8 @@ const roundDeadlineMs = 250;
 const latePublishDelayMs = 100;
 /** Before a member counts as overdue, a process that was starved of CPU gets this long to read waiting answers. */
 const overdueCountdownMs = 400;
+/** The time over which a fresh report measures the CPU usage of a container that is not on the screen. */
+const hiddenUsageSampleMs = 40;
 /** The names under which the supervisor tracks the two tasks that `refresh` depends on. */
 const pollTask = 'poll the members';
 const assessTask = 'assess the stack';
@@ -76,6 +79,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     refresh: (refreshOptions) => monitor.refresh(refreshOptions),
     sendTestWrites: () => monitor.sendTestWrites(),
     inspect: () => monitor.inspect(),
+    makeFreshReport: ({ isReadOnly }) => monitor.makeFreshReport(isReadOnly),
     followLogs: monitor.inspector.followLogs,
     readPlatform: () => monitor.readPlatform(),
     listProjectCommands: () => monitor.listProjectCommands(),
@@ -116,6 +120,15 @@ class StackMonitor {
   /** Late responses arrive in bursts when the machine is busy, so publish them together. */
   readonly #publishLate = createDeferredCall(() => this.#publish([]));
   readonly #supervisor = new Supervisor(() => this.#publishLate.schedule(latePublishDelayMs));
+  readonly #tunnelProblemOf = createTunnelProblemCheck(() => ({
+    view: this.#watch?.view,
+    containers: this.#discovery.containers,
+  }));
+  readonly #getState = () => ({
+    ...this.#watch,
+    discovered: this.#discovery.stack,
+    snapshot: this.store.get()?.snapshot,
+  });
 
   /** Keeps a project's ordinary start or stop from becoming an incident. It is loaded only if there is a project. */
   #startAndStop: StartAndStopTracker | null = null;
@@ -130,6 +143,8 @@ class StackMonitor {
   #fingerprint = '';
   #cancelOverdueCheck = () => {};
   #isStarted = false;
+  /** Counts the fresh reports that are waiting for a discovery or a poll, which may then reuse no earlier answer. */
+  #thoroughRequests = 0;
   /** Counts the suspensions (Ctrl+Z) after which no poll has ended yet. Nothing is published while there is one. */
   #unpolledSuspensions = 0;
   /** Counts the suspensions after which no whole inspection has run yet. */
@@ -149,10 +164,7 @@ class StackMonitor {
     this.#scheduler = createPollScheduler(intervalMs, (isQuick) => this.#pollOnSchedule(isQuick), options.mayPollFast);
     this.#pushes = createPushReceiver(loadSubscriptions, (pushed) => this.#onPushedEvents(pushed), now);
 
-    const tunnelProblemOf = createTunnelProblemCheck(() => ({
-      view: this.#watch?.view,
-      containers: this.#discovery.containers,
-    }));
+    const tunnelProblemOf = this.#tunnelProblemOf;
     this.#heartbeat = createHeartbeatController(options.heartbeat ?? null, emit, tunnelProblemOf);
     this.#members = new MemberPollers({
       openProbe,
@@ -163,6 +175,7 @@ class StackMonitor {
       pollsOnSchedule: () => this.#isStarted,
       hintsFor: ({ container }) => ({
         wasSignalled: this.#shutdowns.wasSignalled(this.#discovery.containers.get(container)?.id),
+        isThorough: this.#thoroughRequests > 0,
       }),
     });
     this.#usage = createResourceUsageTracker(now, this.idle.skippedTime);
@@ -176,11 +189,7 @@ class StackMonitor {
       engine: () => this.#watch?.view,
     });
 
-    const getState = () => ({
-      ...this.#watch,
-      discovered: this.#discovery.stack,
-      snapshot: this.store.get()?.snapshot,
-    });
+    const getState = this.#getState;
     this.#stranded = createStrandedClientTracker(getState, emit);
     this.inspector = loadInspectorLazily(options, { getState, onEvidence: () => this.#publish([]), emit, now });
   }
@@ -200,8 +209,10 @@ class StackMonitor {
       await this.#discovery.running;
     }
 
+    const hasEarlierPolls = this.#members.isAnyPollPending();
     await Promise.all([this.#members.waitForPendingPolls(), this.#pollInFull()]);
-    this.#publish([]);
+    // The round has published the answers that came in time.
+    if (hasEarlierPolls || this.#publishLate.isScheduled()) this.#publish([]);
     this.#checkFirstPollDone();
     // The caller may be about to change the stack, and must not take an earlier state for the current one.
     this.#supervisor.assertWorking([pollTask, assessTask]);
@@ -215,6 +226,51 @@ class StackMonitor {
     await this.#heartbeat.sendTestWrites(this.store.get()?.report ?? null, this.#options.cluster);
     await this.#stranded.waitForSample();
     this.#publish([]);
+  }
+
+  async makeFreshReport(isReadOnly: boolean): Promise<Report | null> {
+    this.#thoroughRequests += 1;
+    const isPolled = await this.#pollThoroughly().finally(() => {
+      this.#thoroughRequests -= 1;
+    });
+    const discovered = this.#discovery.stack;
+    if (!isPolled || discovered === null) return null;
+
+    const { inspectAfresh } = await import('./fresh-report.ts');
+    const stack = {
+      store: this.store,
+      discovered,
+      getState: this.#getState,
+      tunnelProblemOf: this.#tunnelProblemOf,
+      takeSnapshot: () => ({ ...this.#takeSnapshot(this.#options.now()), ...this.#supervisor.read() }),
+    };
+    return inspectAfresh(stack, this.#options, isReadOnly);
+  }
+
+  /** Returns whether the engine and every running member have answered a request that was sent after the call. */
+  async #pollThoroughly(): Promise<boolean> {
+    const watch = this.#watch;
+    const hasEveryAnswer = (): boolean =>
+      this.#unpolledSuspensions === 0 && this.#members.haveAllSucceeded((member) => this.#isPresent(member));
+    if (!watch?.platform || !this.#isFirstPollDone || !hasEveryAnswer()) return false;
+
+    const [isEngineUp] = await Promise.all([watch.catchUp(), this.#sampleHiddenContainers(watch.platform)]);
+    if (!isEngineUp) return false;
+    this.#discovery.rediscover();
+    await this.#discovery.running;
+    await Promise.all([this.#discovery.comparing, this.#members.waitForPendingPolls()]);
+    await this.refresh({ membersOnly: true });
+    return hasEveryAnswer();
+  }
+
+  /** Measures the usage of the containers that `sampleOnly` leaves out, which takes two samples. */
+  async #sampleHiddenContainers(platform: Platform): Promise<void> {
+    const isHidden = (name: string): boolean => this.#discovery.containers.has(name) && !this.#isSampled(name);
+    const details = this.#watch?.details ?? [];
+    if (!details.some(({ container }) => container.state === 'running' && isHidden(container.name))) return;
+    await this.#usage.sample(platform, details, isHidden, 'baseline');
+    await sleep(hiddenUsageSampleMs);
+    await this.#usage.sample(platform, details, isHidden, 'reading');
   }
 
   readPlatform(): PlatformWatcher | null {
@@ -311,6 +367,7 @@ class StackMonitor {
     return new DiscoveryFollower(this.#options, this.#supervisor, {
       readWatch: () => this.#watch,
       isHealthy: () => this.store.get()?.report.verdict.level === 'ok',
+      isThorough: () => this.#thoroughRequests > 0,
       prepare: async ({ topology }) => {
         if (topology.project !== undefined) await this.#loadStartAndStop();
         if (topology.members.length > 1) await this.#loadLinkArchive();
@@ -378,6 +435,7 @@ class StackMonitor {
     return uninspected.length === 0 ? {} : { uninspected };
   }
 
+  /** Leaves out what a fresh report replaces or omits: the results of inspections, test writes and Compose's watch. */
   #takeSnapshot(at: number): Snapshot {
     const topology = this.#discovery.stack?.topology;
     const expectedIntervalMs = this.#options.intervalMs * timeoutMultiplier();
@@ -394,11 +452,8 @@ class StackMonitor {
         this.#members.read(name, topology?.members ?? [], at, expectedIntervalMs, this.#discovery.containers),
       ),
       ...(this.#isProjectStopping() && { isStopping: true }),
-      ...(this.#composeWatchStatus !== null && { watch: this.#composeWatchStatus }),
       ...this.#readUninspectedContainers(),
-      ...this.#heartbeat.read(),
       ...this.#stranded.read(),
-      ...this.inspector.read(),
       ...(this.#unhealed.length === 0 ? {} : { unhealed: this.#unhealed }),
     };
   }
@@ -410,14 +465,22 @@ class StackMonitor {
   #publish(events: readonly ContainerEvent[], kind: PollKind = 'full'): void {
     if (this.#watch === null) return; // already stopped
     if (this.#unpolledSuspensions > 0) return;
+    // A partial or quick poll may end up not being published.
+    if (kind === 'full') this.#publishLate.stop();
     const at = this.#options.now();
     const hasFailed = this.#supervisor.run(assessTask, () => this.#assessAndPublish(events, kind, at)) === null;
     if (hasFailed) this.#publishUnassessed(at);
   }
 
   #assessAndPublish(events: readonly ContainerEvent[], kind: PollKind, at: number): void {
-    // An earlier failure of this very task is left out, because it is over if this snapshot gets published.
-    const observed = { ...this.#takeSnapshot(at), ...this.#supervisor.read(assessTask) };
+    const observed = {
+      ...this.#takeSnapshot(at),
+      ...(this.#composeWatchStatus !== null && { watch: this.#composeWatchStatus }),
+      ...this.#heartbeat.read(),
+      ...this.inspector.read(),
+      // An earlier failure of this very task is left out, because it is over if this snapshot gets published.
+      ...this.#supervisor.read(assessTask),
+    };
     const current = selectClusterInSnapshot(this.#options.cluster, discountCutOffMembers(observed));
     this.#members.seenLinks.record(current);
     const report = assessSnapshot(current);
@@ -536,11 +599,9 @@ class StackMonitor {
     // If the engine is what has failed, a ping finds that out before the silent member is blamed.
     if (!isQuick && this.#members.isTunnelSilent()) this.#watch?.pingNow();
 
-    const isDue = ({ system, name, container }: Member): boolean => {
-      if (this.#hasAnsweredWhileCutOff(system, name)) return false;
-      if (isQuick && !this.#scheduler.isInvolved(system)) return false;
-      // A member that is known only by its address has an empty container name.
-      return container === '' || isContainerUp(this.#discovery.containers.get(container));
+    const isDue = (member: Member): boolean => {
+      if (this.#hasAnsweredWhileCutOff(member.system, member.name)) return false;
+      return (!isQuick || this.#scheduler.isInvolved(member.system)) && this.#isPresent(member);
     };
     // Responses within the deadline are published together below. Only later ones need a publication of their own.
     const onResponse = (): void => {
@@ -557,9 +618,19 @@ class StackMonitor {
 
     const deadline = sleep(roundDeadlineMs * latencyMultiplier(), null, { ref: false });
     await Promise.race([Promise.all([polled, sampled]), deadline]);
+    this.#isFirstPollDone ||= this.#hasPolledEveryMember();
     this.#publish([], kind);
     isRoundOver = true;
     await polled.then(() => this.#checkFirstPollDone());
+  }
+
+  /** A member that is known only by its address has an empty container name. */
+  #isPresent({ container }: Member): boolean {
+    return container === '' || isContainerUp(this.#discovery.containers.get(container));
+  }
+
+  #isSampled(name: string): boolean {
+    return this.#discovery.containers.has(name) && this.#sampledContainers?.has(name) !== false;
   }
 
   /**
@@ -584,16 +655,17 @@ class StackMonitor {
   #sampleUsage(platform: Platform, purpose: SamplePurpose): Promise<unknown> | null {
     if (this.#watch?.view.state !== 'connected') return null;
 
-    const isSampled = (name: string): boolean =>
-      this.#discovery.containers.has(name) && (this.#sampledContainers === null || this.#sampledContainers.has(name));
     // Sampling errors are ignored, because the engine watch reports a lost connection.
-    const sampling = this.#usage.sample(platform, this.#watch.details, isSampled, purpose);
+    const sampling = this.#usage.sample(platform, this.#watch.details, (name) => this.#isSampled(name), purpose);
     return sampling.catch((error: unknown) => reportIfBug('read the resource usage', error));
   }
 
+  #hasPolledEveryMember(): boolean {
+    return this.#watch?.view.state === 'connected' && !this.#members.isAnyFirstPollPending();
+  }
+
   #checkFirstPollDone(): void {
-    if (this.#isFirstPollDone || this.#watch?.view.state !== 'connected' || this.#members.isAnyFirstPollPending())
-      return;
+    if (this.#isFirstPollDone || !this.#hasPolledEveryMember()) return;
     this.#isFirstPollDone = true;
     this.#publish([]);
   }

@@ -19,6 +19,8 @@ export type PlatformWatcher = {
   readonly uninspected: readonly FailedInspection[];
   /** Retries the inspection of containers that could not be inspected when they changed. */
   resync(): Promise<void>;
+  /** Asks the engine for changes that no event has reported, and inspects those containers. False if it does not answer. */
+  catchUp(): Promise<boolean>;
   /** Pings the engine immediately. Call it when requests that go through the engine fail. */
   pingNow(): void;
   /** Resolves after the first complete container listing, or the first failure to get one. */
@@ -104,6 +106,15 @@ class ReconnectingWatcher implements PlatformWatcher {
     const platform = this.platform;
     await Promise.all([...this.#pendingInspections.keys()].map((id) => this.#reinspect(platform, id)));
     this.#publish([]);
+  }
+
+  async catchUp(): Promise<boolean> {
+    const { platform } = this;
+    if (platform === null || this.view.state !== 'connected') return false;
+    const asking = platform.listConditions === undefined ? platform.ping() : this.#markMissedChanges(platform);
+    if (!(await asking.then(() => true, fallbackOnStackError(false)))) return false;
+    await this.resync();
+    return true;
   }
 
   #publish(events: readonly ContainerEvent[]): void {
@@ -376,7 +387,7 @@ class ReconnectingWatcher implements PlatformWatcher {
    * needed because an event stream can go silent while other requests work, as behind a proxy that dropped it.
    */
   async #markMissedChanges(platform: Platform): Promise<void> {
-    const conditions = await platform.listConditions?.().catch(fallbackOnStackError(undefined));
+    const conditions = await platform.listConditions?.();
     if (conditions === undefined) return;
 
     for (const id of new Set([...conditions.keys(), ...this.#detailsById.keys()])) {
@@ -395,7 +406,8 @@ class ReconnectingWatcher implements PlatformWatcher {
       if (signal.aborted) break;
 
       await platform.ping();
-      if (count % pingsPerMissedChangeCheck === 0) await this.#markMissedChanges(platform);
+      if (count % pingsPerMissedChangeCheck === 0)
+        await this.#markMissedChanges(platform).catch(fallbackOnStackError(undefined));
       for (const [id, entry] of this.#detailsById) if (mayChangeWithoutEvent(entry)) this.#markForInspection(id);
       await this.resync();
       this.#dyingIds.clear(); // a container that survived the kill may be inspected again

@@ -2,6 +2,7 @@ import type { EventInput } from '../base/events.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { WatchStatus } from '../model/compose-watch.ts';
+import type { Report } from '../model/report.ts';
 import type { Snapshot, UnhealedFault } from '../model/snapshot.ts';
 import type { StackState, StackView } from '../model/view.ts';
 import type { ContainerDetails, UninspectedContainer } from '../platform/container.ts';
@@ -104,6 +105,11 @@ export type Monitor = {
   sendTestWrites(): Promise<void>;
   /** Inspects the stack now; the next snapshot has the evidence. Does nothing if the monitor has no inspector. */
   inspect(): Promise<void>;
+  /**
+   * Reads everything that `status` would, reusing only connections, and publishes none of the evidence. Returns null if
+   * the engine or a running member fails to answer, because the snapshot then still has its earlier answer.
+   */
+  makeFreshReport(options: { readonly isReadOnly: boolean }): Promise<Report | null>;
   /** Follows these containers' logs until a call omits them. Returns those that are available so far, by ID. */
   followLogs(containerIds: readonly string[]): ReadonlyMap<string, FollowedLog>;
   /** Returns the connection and the inspected containers, which hold secrets. */
@@ -139,6 +145,7 @@ export type MonitorOptions = {
     details: readonly ContainerDetails[],
     stack: string | null,
     neverInspected?: readonly UninspectedContainer[],
+    isThorough?: boolean,
   ) => Promise<DiscoveredStack>;
   readonly openProbe: OpenMemberProbe;
   /** The one cluster to monitor when there are several. Default: all. */
@@ -148,7 +155,10 @@ export type MonitorOptions = {
   /** Enables heartbeat writes, which verify that a client can write. Default: no writes. */
   readonly heartbeat?: HeartbeatOptions | null;
   /** Loads the inspector on the first `inspect` call, or after the first poll if it is to run on a schedule. */
-  readonly inspector?: { readonly load: () => Promise<CreateInspector>; readonly isContinuous: boolean };
+  readonly inspector?: {
+    readonly load: (options?: { readonly isReadOnly?: boolean }) => Promise<CreateInspector>;
+    readonly isContinuous: boolean;
+  };
   /** Whether to poll faster after a failure, to time the recovery. Default: true. A caller that only waits does not need it. */
   readonly mayPollFast?: boolean;
   /** Whether to keep a history of metrics. Default: true. A one-off report does not need it. */

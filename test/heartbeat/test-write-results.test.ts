@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import type { DiscoveredStack, MemberAccess } from '../../source/model/access.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
-import { createHeartbeatController, isCoveredByHeartbeat } from '../../source/monitor/heartbeat.ts';
+import { createHeartbeatController } from '../../source/monitor/heartbeat.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { withChanges, withMemberStatus } from '../helpers/situations.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -133,14 +133,4 @@ const withCache = withChanges(
 test('--cluster keeps test writes from a standalone server', async () => {
   expect((await sendForbiddenWrites('redis', withCache)).written).toEqual(['redis1', 'redis3']);
   expect((await sendForbiddenWrites('redis', withCache, 'redis1')).written).toEqual(['redis1']);
-});
-
-test.each([
-  ['one cluster of each system', true, healthySnapshot()],
-  ['a single Redis server', true, { ...caches, redis: caches.redis?.slice(0, 1) ?? null }],
-  ['several clusters', false, databases],
-  ['standalone servers', false, caches],
-  ['a standalone server next to a cluster', false, withCache],
-])("with %s, a screen's heartbeat can answer for the test writes: %s", (_, expected, snapshot) => {
-  expect(isCoveredByHeartbeat(assessSnapshot(snapshot))).toBe(expected);
 });

@@ -28,7 +28,7 @@ export async function metricsCommand(dependencies: CommandDependencies<MetricsFl
     throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');
 
   const log = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
-  const monitor = openMonitor({ flags, env, program, isContinuous: true, keepsMetrics: false });
+  const monitor = openMonitor({ flags, env, program, isContinuous: true, keepsMetrics: false, sharesReports: true });
   const { store } = monitor;
   const stopLoggingErrors = internalErrors.subscribe((text) => text !== null && log(text));
   const counters = createMetricCounters();

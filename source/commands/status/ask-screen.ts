@@ -1,81 +1,103 @@
 /**
- * `status --line` asks the open screens for their verdict. Each listens on a Unix socket, and nothing is stored, so a
- * screen that has ended or is suspended cannot leave a stale verdict behind.
+ * `status` asks the open screens and `metrics` processes to check the stack for it, because they are already connected.
+ * Each listens on a Unix socket. Nothing is stored, so one that has ended or is suspended leaves no stale report behind.
  */
 
 import { once } from 'node:events';
-import { readdir, rm } from 'node:fs/promises';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { cacheDir } from '../../base/cache-dir.ts';
-import { ignoreError, logIgnoredError } from '../../base/debug.ts';
-import { hasFileFlags } from '../../config/startup.ts';
-import { engineDirName, selectedEngineEnvVar } from '../../platform/state-dir.ts';
-import { conflictingFlagsError, type GlobalFlags } from '../flags.ts';
+import { screenSocketDir } from '../../base/cache-dir.ts';
+import { debug, logIgnoredError } from '../../base/debug.ts';
+import type { GlobalFlags } from '../flags.ts';
+import { buildCommit } from '../version.ts';
 import type { StatusFlags } from './declaration.ts';
+import type { FormattedReport, ReportFormat } from './status.ts';
 
-export type VerdictQuestion = {
-  /** From `describeVerdictSettings`. A screen answers only if its own settings are equal. */
+export type ReportQuestion = {
+  /** From `describeReportSettings`. A screen answers only if its own settings are equal. */
   readonly settings: string;
-  /** `project`, `folder` and `composeVariables` select the stack. */
+  /** `project` and `folder` select the stack. */
   readonly project: string | null;
   readonly folder: string;
-  readonly composeVariables: NodeJS.ProcessEnv;
+  readonly env: NodeJS.ProcessEnv;
+  readonly isReadOnly: boolean;
+  /** Set by `--wait`, which only an ok without a doubt can end. */
+  readonly needsOk: boolean;
+  readonly format: ReportFormat;
 };
-export type VerdictAnswer = { readonly line: string; readonly exitCode: number };
-export type VerdictFlags = Partial<
-  Pick<GlobalFlags & StatusFlags, 'cluster' | 'heartbeat' | 'clientProbes' | 'sslmode' | 'sslrootcert'>
+export type ReportFlags = Partial<
+  Pick<GlobalFlags & StatusFlags, 'host' | 'cluster' | 'heartbeat' | 'clientProbes' | 'sslmode' | 'sslrootcert'>
 >;
 
 /** Raise it when the question or the answer changes, because an open screen may be of an earlier release. */
-const protocolVersion = 1;
-export const selectingVariable = /^(COMPOSE_|PAWS_PROJECT$)/;
-export const answerTimeoutMs = 1_000;
+const protocolVersion = 2;
+/** A screen sends a space as soon as it has the question, and then at this interval until it has the answer. */
+export const signOfLifeMs = 250;
+/** How long a screen may be silent. It is suspended or overloaded then, and `status` does the work itself. */
+const maxSilenceMs = { first: 250, later: 1_000 };
 
-export const screenSocketDir = (env: NodeJS.ProcessEnv): string => join(cacheDir(env), 'screens');
-
-/** Describes the engine, and the flags that can change a verdict. */
-export function describeVerdictSettings(flags: VerdictFlags, env: NodeJS.ProcessEnv): string {
-  const engine = engineDirName(env[selectedEngineEnvVar] ?? '');
-  const { cluster, heartbeat, clientProbes, sslmode, sslrootcert } = flags;
-  return JSON.stringify([protocolVersion, engine, cluster, heartbeat, clientProbes, sslmode, sslrootcert]);
+/** Describes the build, and the flags that can change a report. */
+export function describeReportSettings(flags: ReportFlags): string {
+  const { host, cluster, heartbeat, clientProbes, sslmode, sslrootcert } = flags;
+  return JSON.stringify([protocolVersion, buildCommit, host, cluster, heartbeat, clientProbes, sslmode, sslrootcert]);
 }
 
-/** Returns null if no screen has a current verdict on the selected stack. @throws StackError `usage` */
+/** Returns null if no screen makes the report that this process would make. */
 export async function askOpenScreens(
   flags: GlobalFlags & StatusFlags,
   env: NodeJS.ProcessEnv,
-): Promise<VerdictAnswer | null> {
-  if (flags.json || flags.verbose) throw conflictingFlagsError('--line cannot be combined with --json or --verbose');
-  if (flags.wait || flags.from !== undefined || flags.at !== undefined || hasFileFlags(env)) return null;
+  format: ReportFormat,
+): Promise<FormattedReport | null> {
+  // A screen reads the file of `--config` only when it connects.
+  if (flags.config !== undefined) return null;
 
-  const question: VerdictQuestion = {
-    settings: describeVerdictSettings(flags, env),
+  const question: ReportQuestion = {
+    settings: describeReportSettings(flags),
     project: flags.project ?? null,
     folder: process.cwd(),
-    composeVariables: Object.fromEntries(Object.entries(env).filter(([name]) => selectingVariable.test(name))),
+    env,
+    isReadOnly: flags.readOnly,
+    needsOk: flags.wait,
+    format,
   };
-  const folder = screenSocketDir(env);
-  const names = await readdir(folder).catch(ignoreError('list the open screens', []));
-  const answers = names.map((name) => ask(join(folder, name), question));
-  return Promise.any(answers).catch(ignoreError('get a verdict from an open screen', null));
+  // They are asked in turn, so that only one of them checks the stack.
+  for (const path of listOwnSockets(env)) {
+    const answer = await ask(path, question);
+    debug?.write('run', `the process at ${path} has ${answer === null ? 'not ' : ''}made the report`);
+    if (answer !== null) return answer;
+  }
+  return null;
 }
 
-/** Rejects if the screen declines, which it does by closing the connection without an answer. */
-async function ask(path: string, question: VerdictQuestion): Promise<VerdictAnswer> {
-  const socket = connect({ path, signal: AbortSignal.timeout(answerTimeoutMs) }).setEncoding('utf8');
+/** Under sudo, HOME may be another user's, who must neither get this process's variables nor answer for it. */
+function listOwnSockets(env: NodeJS.ProcessEnv): readonly string[] {
+  const folder = screenSocketDir(env);
+  try {
+    return statSync(folder).uid === process.getuid?.() ? readdirSync(folder).map((name) => join(folder, name)) : [];
+  } catch (error) {
+    logIgnoredError('list the open screens', error);
+    return [];
+  }
+}
+
+/** Returns null if the screen declines, which it does by closing the connection without an answer. */
+async function ask(path: string, question: ReportQuestion): Promise<FormattedReport | null> {
+  const socket = connect({ path, timeout: maxSilenceMs.first }).setEncoding('utf8');
   let text = '';
+  socket.on('timeout', () => socket.destroy(new Error('it is silent')));
   socket.on('data', (chunk) => {
+    socket.setTimeout(maxSilenceMs.later);
     text += chunk;
   });
-  socket.end(JSON.stringify(question));
+  socket.write(`${JSON.stringify(question)}\n`);
   try {
-    await once(socket, 'close');
+    await once(socket, 'end');
+    return text.trim() === '' ? null : (JSON.parse(text) as FormattedReport);
   } catch (error) {
     logIgnoredError('ask an open screen', error);
     // A screen that was killed leaves its socket behind.
-    if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED') await rm(path, { force: true });
-    throw error;
+    if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED') rmSync(path, { force: true });
+    return null;
   }
-  return JSON.parse(text) as VerdictAnswer;
 }

@@ -4,13 +4,13 @@
  * of the CPU time, compared with Node's compile cache.
  */
 import { hash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
-import { cacheDir } from '../../base/cache-dir.ts';
+import { cacheDir, screenSocketDir } from '../../base/cache-dir.ts';
 
 /** Set by the build, to detect a stale cache. V8 compares only the source's length (src/snapshot/code-serializer.cc). */
 declare const STATUS_SCRIPT_HASH: string;
@@ -21,8 +21,9 @@ const command = process.argv[2];
 /** Those of `status` mean ok, degraded and down. Other runs may compile too little code to be worth caching. */
 const cachedExitCodes = command === 'status' ? [0, 1, 2] : [0];
 
-const isLine = command === 'status' && process.argv.includes('--line');
-const findCachePath = (): string => join(cacheDir(process.env), isLine ? 'status-line.code' : `${command}.code`);
+/** A screen usually does the work then, which leaves a tenth of the code to load. */
+const asksScreen = command === 'status' && tryFileAccess(() => readdirSync(screenSocketDir(process.env)).length > 0);
+const findCachePath = (): string => join(cacheDir(process.env), asksScreen ? 'status-ask.code' : `${command}.code`);
 const headerLength = 160;
 
 /** The header includes a checksum, because V8 accepts damaged code, and then aborts the process. */
@@ -81,13 +82,13 @@ const load = createRequire(filename);
 // Load Node's own modules before changing V8's flags, because V8 then rejects their precompiled code.
 const commonModules = ['net', 'fs/promises', 'timers/promises'];
 const pollingModules = ['http', 'https', 'dns/promises', 'zlib', 'child_process', 'stream/promises', 'assert', 'tty'];
-for (const name of isLine ? commonModules : [...commonModules, ...pollingModules]) load(`node:${name}`);
+for (const name of asksScreen ? commonModules : [...commonModules, ...pollingModules]) load(`node:${name}`);
 // The launcher in build.mjs explains these flags.
 setFlagsFromString('--no-maglev --no-concurrent-sparkplug');
 
 const cache = tryFileAccess(readCache);
-// A Buffer decodes these 5 MB faster than readFileSync itself does.
-const script = new Script(readFileSync(filename).toString(), { filename, cachedData: cache?.code });
+// The build has made the script ASCII, which needs no decoding.
+const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData: cache?.code });
 process.once('exit', (code) => {
   const isCurrent = cache?.isRecent === true && !script.cachedDataRejected;
   if (!isCurrent && cachedExitCodes.includes(code)) tryFileAccess(() => writeCache(script));

@@ -2,16 +2,21 @@ import { StackError } from '../../base/errors.ts';
 import { hasJournalEntries } from '../../journal/leftovers.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { hasTerminal } from '../consent.ts';
+import { conflictingFlagsError } from '../flags.ts';
+import { askOpenScreens } from './ask-screen.ts';
 import type { StatusFlags } from './declaration.ts';
-import { printLiveStatus } from './status.ts';
 
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */
 export async function statusCommand(dependencies: CommandDependencies<StatusFlags>): Promise<number> {
-  const { flags, stdout, stderr, openMonitor } = dependencies;
+  const { flags, env, stdout, stderr, openMonitor } = dependencies;
+  if (flags.line && (flags.json || flags.verbose))
+    throw conflictingFlagsError('--line cannot be combined with --json or --verbose');
+
   const isTerminal = 'isTTY' in stdout.stream && stdout.stream.isTTY === true;
-  const printOptions = {
-    ...stdout,
+  const format = {
+    color: stdout.color,
+    width: stdout.width,
+    ascii: stdout.ascii === true,
     json: flags.json,
     isOneLine: flags.line,
     isTerminal,
@@ -19,6 +24,7 @@ export async function statusCommand(dependencies: CommandDependencies<StatusFlag
     project: flags.host === undefined ? flags.project : undefined,
     isBrief: isTerminal && !flags.verbose,
   };
+  const printOptions = { ...format, write: stdout.write };
   if (flags.from !== undefined) {
     const { printRecordedStatus } = await import('../recording/recording-status.ts');
     const print = (line: string) => void stderr.write(`paws-top: ${line}\n`);
@@ -26,6 +32,14 @@ export async function statusCommand(dependencies: CommandDependencies<StatusFlag
   }
   if (flags.at !== undefined) throw new StackError('usage.missing-flag', '--at requires a recording: add --from FILE');
 
+  const answer = await askOpenScreens(flags, env, format);
+  if (answer !== null) {
+    await stdout.write(answer.text);
+    return answer.exitCode;
+  }
+
+  // These load the monitoring code, which takes longer than asking a screen.
+  const [{ printLiveStatus }, { hasTerminal }] = await Promise.all([import('./status.ts'), import('../consent.ts')]);
   const waitMs = flags.wait ? flags.timeout : null;
   const monitor = await openMonitor(false);
   const code = await printLiveStatus({

@@ -7,9 +7,11 @@ import { withFixesOfCauses } from '../../stack/causes/groups.ts';
 import { formatStatusLine, verdictExitCodes } from './status-line.ts';
 import { formatStatusReport, type StatusTextOptions } from './status-text.ts';
 
-export type PrintReportOptions = StatusTextOptions & {
-  readonly json: boolean;
-  readonly isOneLine?: boolean;
+export type ReportFormat = StatusTextOptions & { readonly json: boolean; readonly isOneLine?: boolean };
+
+export type FormattedReport = { readonly text: string; readonly exitCode: number };
+
+export type PrintReportOptions = ReportFormat & {
   /** Resolves once the text is flushed. Exiting the process earlier would truncate the output. */
   readonly write: (text: string) => Promise<void>;
 };
@@ -38,11 +40,16 @@ export async function printLiveStatus({ monitor, waitMs, mayAsk, ...options }: L
 }
 
 /** Prints an existing report and returns the exit code of its verdict. */
-export async function printReport(report: Report, { json, write, ...options }: PrintReportOptions): Promise<number> {
+export async function printReport(report: Report, { write, ...format }: PrintReportOptions): Promise<number> {
+  const { text, exitCode } = await formatReport(report, format);
+  await write(text);
+  return exitCode;
+}
+
+export async function formatReport(report: Report, { json, ...options }: ReportFormat): Promise<FormattedReport> {
   const formatText = options.isOneLine ? formatStatusLine : formatStatusReport;
   const text = json ? formatJsonReport(report) : await formatText(report, options);
-  await write(`${text}\n`);
-  return verdictExitCodes[report.verdict.level];
+  return { text: `${text}\n`, exitCode: verdictExitCodes[report.verdict.level] };
 }
 
 export function formatJsonReport(report: Report): string {

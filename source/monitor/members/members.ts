@@ -186,6 +186,10 @@ export class MemberPollers {
     }) as unknown as MembersBySystem[SystemName];
   }
 
+  isAnyPollPending(): boolean {
+    return this.#allPollers().some(({ pendingPoll }) => pendingPoll !== null);
+  }
+
   /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
   isAnyFirstPollPending(): boolean {
     return this.#allPollers().some(
@@ -200,8 +204,9 @@ export class MemberPollers {
     );
   }
 
-  haveAllSucceeded(): boolean {
-    return this.#allPollers().every(({ history }) => history.problem === null);
+  haveAllSucceeded(isIncluded: (member: Member) => boolean = () => true): boolean {
+    const entries = [...this.#entries.values()].filter(({ access }) => isIncluded(access.member));
+    return entries.every(({ pollers }) => pollers.values().every(({ history }) => history.problem === null));
   }
 
   /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */

@@ -103,6 +103,8 @@ export type Probe<T> = { query(hints?: PollHints): Promise<T>; close(): void };
 export type PollHints = {
   /** The platform has told the member's container to stop. */
   readonly wasSignalled?: boolean;
+  /** Also repeat the requests that are otherwise sent only every few seconds, if a verdict depends on them. */
+  readonly isThorough?: boolean;
   readonly onRoundTrip?: (ms: number) => void;
 };
 

@@ -8,6 +8,7 @@ import type { Endpoint } from '../../../platform/platform.ts';
 import {
   createPersistentProbe,
   formatMemberWithAddress,
+  type PollHints,
   type Probe,
   type ProbeConnection,
   timeRequest,
@@ -51,11 +52,13 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       };
 
       const client = await connection.ready(deadline).catch(rethrowWithTlsCause);
-      const reading = timeRequest(hints, () => connection.readStatus(client, deadline)).catch(rethrowWithTlsCause);
+      const reading = timeRequest(hints, () => connection.readStatus(client, deadline, hints)).catch(
+        rethrowWithTlsCause,
+      );
       debug?.track('etcd', `${subject} gRPC status`, reading);
 
       const status = await reading;
-      if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
+      if (hints?.isThorough || performance.now() - memberListFetchedAt > memberListRefreshMs) {
         // Request the member list last: a learner rejects the request, and etcd3 then closes the connection.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
         debug?.track('etcd', `${subject} gRPC member list`, list);
@@ -73,7 +76,7 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
 type Client = ProbeConnection & {
   /** Connects and logs in, unless that has been done and the token is still fresh. */
   ready(deadline: number): Promise<Etcd3>;
-  readStatus(client: Etcd3, deadline: number): Promise<EtcdProbeResult>;
+  readStatus(client: Etcd3, deadline: number, hints?: PollHints): Promise<EtcdProbeResult>;
   /** Marks the connection as unusable, so that the next probe reconnects. */
   invalidate(): void;
   handshakeError(): unknown;
@@ -93,7 +96,7 @@ function openClient(
   let token: { readonly text: string | null; readonly at: number } | null = null;
   let http: MemberHttpClient | null = null;
   /** Set once etcd has denied the status request, and used instead of it from then on. */
-  let readPublicStatus: (() => Promise<EtcdProbeResult>) | null = null;
+  let readPublicStatus: ((hints?: PollHints) => Promise<EtcdProbeResult>) | null = null;
 
   return {
     async ready(deadline) {
@@ -113,8 +116,8 @@ function openClient(
       }
       return client;
     },
-    async readStatus(etcd, deadline) {
-      if (readPublicStatus !== null) return readPublicStatus();
+    async readStatus(etcd, deadline, hints) {
+      if (readPublicStatus !== null) return readPublicStatus(hints);
       try {
         return parseEtcdStatus(await etcd.maintenance.status({ deadline }), subject);
       } catch (error) {

@@ -1,4 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
+import { recordOrEmpty } from '../../../base/fields.ts';
 import { nullOnFailureOrTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { createPersistentProbe, formatMemberWithAddress, type Probe, timeRequest } from '../../clients/connection.ts';
@@ -56,8 +57,7 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
   const subject = formatMemberWithAddress(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
   let memberListFetchedAt = Number.NEGATIVE_INFINITY;
-  const { username, password } = access.credentials;
-  let isLoginUnchecked = username !== null && password !== null;
+  let isLoginChecked = false;
 
   return createPersistentProbe({
     subject,
@@ -67,10 +67,11 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
     reader: httpReaders.create(access, timeoutMs),
     async query(client, hints, startedAt) {
       const { status, body } = await timeRequest(hints, () => client.post('/v3/maintenance/status', {}));
-      if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
-      if (status !== 200) throw toGatewayError(body, subject);
-
-      const result = parseEtcdStatus(body, subject);
+      const result = parseStatusAnswer({ status, body }, subject);
+      if (hints?.isThorough) {
+        memberListFetchedAt = Number.NEGATIVE_INFINITY;
+        isLoginChecked = false;
+      }
       if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
         const remainingMs = Math.floor(memberListTimeoutMs(timeoutMs, startedAt));
         const list = nullOnFailureOrTimeout(
@@ -78,21 +79,49 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
           remainingMs,
         );
         // The poll needs no login, but reports a wrong password. Only a cluster with a quorum can check one.
-        const login =
-          isLoginUnchecked && result.leaderId !== null
-            ? nullOnFailureOrTimeout(
-                (signal) => client.post('/v3/auth/authenticate', { name: username, password }, signal),
-                remainingMs,
-              )
-            : null;
+        const checksLogin = !isLoginChecked && result.leaderId !== null;
+        const login = checksLogin
+          ? nullOnFailureOrTimeout((signal) => logIn(client, access, body, signal), remainingMs)
+          : null;
         const [answer, loginAnswer] = await Promise.all([list, login]);
-        if (loginAnswer !== null) isLoginUnchecked = !isLoginAccepted(loginAnswer, subject);
+        if (loginAnswer !== null) isLoginChecked = isLoginAccepted(loginAnswer, subject);
         if (answer !== null) roster = answer.status === 200 ? parseEtcdMemberList(answer.body) : null;
         memberListFetchedAt = performance.now();
       }
       return { ...result, roster };
     },
   });
+}
+
+/** @throws StackError */
+function parseStatusAnswer(
+  { status, body }: Pick<HttpJsonResponse, 'status' | 'body'>,
+  subject: string,
+): EtcdProbeResult {
+  if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
+  if (status !== 200) throw toGatewayError(body, subject);
+  return parseEtcdStatus(body, subject);
+}
+
+const pendingLogins = new Map<string, Promise<HttpJsonResponse>>();
+
+/**
+ * Returns null if there is no login to check. The members of a cluster share a request that is under way: etcd replicates
+ * its users, so each would run bcrypt for tens of milliseconds to give the same answer (etcd server/auth/store.go).
+ */
+async function logIn(
+  client: ReturnType<typeof openMemberHttpClient>,
+  { credentials: { username, password } }: MemberAccess,
+  status: unknown,
+  signal: AbortSignal,
+): Promise<HttpJsonResponse | null> {
+  if (username === null || password === null) return null;
+  const { header, leader } = recordOrEmpty(status);
+  const key = JSON.stringify([recordOrEmpty(header).cluster_id, leader, username, password]);
+  const send = () => client.post('/v3/auth/authenticate', { name: username, password }, signal);
+  const login = pendingLogins.get(key) ?? send().finally(() => pendingLogins.delete(key));
+  pendingLogins.set(key, login);
+  return login;
 }
 
 /** Returns false if etcd could not decide, as during an election. @throws StackError `unauthorized` */

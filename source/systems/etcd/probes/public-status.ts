@@ -5,24 +5,28 @@
  */
 
 import { numberOrZero, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
+import type { PollHints } from '../../clients/connection.ts';
 import { createProbeError } from '../../clients/failures.ts';
 import type { MemberHttpClient } from '../../clients/http.ts';
 import type { EtcdProbeResult } from '../types.ts';
 import { memberListRefreshMs } from './responses.ts';
 
 /** Returns a function that reads the status. The metrics are large and change slowly, so they are read less often. */
-export function createPublicStatusReader(client: MemberHttpClient, subject: string): () => Promise<EtcdProbeResult> {
+export function createPublicStatusReader(
+  client: MemberHttpClient,
+  subject: string,
+): (hints?: PollHints) => Promise<EtcdProbeResult> {
   let metrics = '';
   let metricsReadAt = Number.NEGATIVE_INFINITY;
   const metric = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(metrics)?.[1] ?? 0);
 
-  return async () => {
+  return async (hints) => {
     const [variables, health] = await Promise.all([client.get('/debug/vars'), client.get('/health?serializable=true')]);
     const raft = recordOrEmpty(recordOrEmpty(variables.body)['raft.status']);
     const memberId = stringOrEmpty(raft.id);
     if (memberId === '') throw createProbeError('garbage', subject, undefined, '/debug/vars has no Raft status');
 
-    if (performance.now() - metricsReadAt > memberListRefreshMs) {
+    if (hints?.isThorough || performance.now() - metricsReadAt > memberListRefreshMs) {
       metrics = (await client.getText('/metrics')).text;
       metricsReadAt = performance.now();
     }

@@ -107,7 +107,11 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     timeoutMs,
     open: (endpoint) => openMemberHttpClient(endpoint, access.tls, subject),
     reader,
-    async query(client, _hints, startedAt) {
+    async query(client, hints, startedAt) {
+      if (hints?.isThorough) {
+        pollCount = 0;
+        nextSettingsAt = 0;
+      }
       const getOptional = createOptionalGetter(client, startedAt);
 
       // During a backoff, `getOptional` sends nothing and returns null, which clears the outdated cluster view.

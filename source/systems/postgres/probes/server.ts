@@ -87,6 +87,7 @@ export function openServerProbe(
 
   return {
     async query(hints) {
+      if (hints?.isThorough) cached = null;
       const status = await probe.query(hints);
       const libraries = stringOrEmpty(row.libraries)
         .split(/[\s,"]+/)

@@ -66,6 +66,7 @@ export function openSentinelProbe(access: MemberAccess, timeoutMs: number): Prob
   };
 
   const query = async (client: RedisClient, hints?: PollHints): Promise<SentinelProbeResult> => {
+    if (hints?.isThorough) quorumCheckedAt = Number.NEGATIVE_INFINITY;
     const isQuorumFailing = [...quorumChecks.values()].some((answer) => answer?.ok !== true);
     const isQuorumCheckDue = isQuorumFailing || performance.now() - quorumCheckedAt > quorumCheckIntervalMs;
     const knownQueries = peerQueries(masterNames, isQuorumCheckDue);

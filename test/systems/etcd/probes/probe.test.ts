@@ -134,3 +134,26 @@ test('a wrong password is reported, although the status needs none', async () =>
   const poll = pollWithLogin('healthy-leader', 'etcdserver: authentication failed, invalid user ID or password');
   await expect(poll).rejects.toMatchObject({ kind: 'unauthorized' });
 });
+
+test('the members of a cluster share one login, which a thorough poll repeats', async () => {
+  const { status, members } = read('healthy-leader');
+  const paths: string[] = [];
+  const count = (ending: string): number => paths.filter((path) => path.endsWith(ending)).length;
+  const bothListed = Promise.withResolvers<void>();
+  const { port } = await startHttp((path, _body, response) => {
+    paths.push(path);
+    // A probe asks for the list and the login together, so the login lasts until both probes want it.
+    if (count('/list') === 2) bothListed.resolve();
+    if (path !== '/v3/auth/authenticate') return { body: path === '/v3/maintenance/status' ? status : members };
+    void bothListed.promise.then(() => response.end('{ "token": "token" }'));
+    return null;
+  });
+  const probes = [1, 2].map(() => openEtcdProbe(accessTo(port, 'etcd', { credentials }), 10_000));
+  for (const probe of probes) onTestFinished(() => probe.close());
+
+  await Promise.all(probes.map((probe) => probe.query()));
+  await probes[0]?.query();
+  expect(count('/authenticate')).toBe(1);
+  await probes[0]?.query({ isThorough: true });
+  expect(count('/authenticate')).toBe(2);
+});
