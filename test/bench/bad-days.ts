@@ -8,7 +8,7 @@ import { openSeries, readStack, selectSequences } from '../bad-days/series.ts';
 import { eraseStack, startStack } from '../bad-days/stack.ts';
 import { reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 
-const limitMegabytes = 140;
+const limitMegabytes = 170;
 const defaultMinutes = process.env.PAWS_TEST_DAYS === undefined ? '60' : 'Infinity';
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: defaultMinutes } } });
 const minutes = Number(values.minutes);

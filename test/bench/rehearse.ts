@@ -65,7 +65,7 @@ async function measureCopy(url: string, pid: number | undefined): Promise<void> 
   const script = 'set -o pipefail; "$0" -Xc "$2" "$1" | (sleep 2; "$0" -Xc "$3" "$1")';
   await execa('bash', ['-c', script, join(postgresBin, 'psql'), url, source, sink]);
   const megabytes = (Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1_024) / 1e6;
-  report('COPY of 1 GB under 150 MB', `${megabytes.toFixed()} MB`, megabytes < 150);
+  report('COPY of 1 GB under 170 MB', `${megabytes.toFixed()} MB`, megabytes < 170);
 }
 
 async function countProcesses(command: readonly string[]): Promise<number> {

@@ -2,7 +2,6 @@ import { constants } from 'node:os';
 import type { CommandExit } from '../../application/workload/process.ts';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
 import { parseSingleFault } from '../../drills/file/single-fault.ts';
 import { startCommand } from '../../drills/measure/command.ts';
@@ -57,7 +56,6 @@ export async function breakCommand(dependencies: CommandDependencies<BreakFlags>
 
   // After an interrupt, this exits the process if undoing the fault takes too long.
   const cancelHealLimit = limitHealingAfterInterrupt(signal);
-  keepHeapSmall();
   let target: OpenTarget | undefined;
   try {
     target = await openTarget(dependencies, subjects, signal, 'inject a fault');

@@ -1,7 +1,6 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProblemKind, StackError, shellExitCodes } from '../../base/errors.ts';
-import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
 import type { DrillFileResolver } from '../../drills/file/drill-file.ts';
 import { listSubjects } from '../../drills/plan/subjects.ts';
@@ -83,7 +82,6 @@ async function runAndPrintDrills(options: CommandDependencies<DrillFlags>): Prom
 
   // After an interrupt, this exits the process if undoing the fault takes too long.
   const cancelHealLimit = limitHealingAfterInterrupt(signal);
-  keepHeapSmall(); // keeps memory use from growing over many drills
   let target: OpenTarget | undefined;
   let context: Awaited<ReturnType<typeof openDrillContext>> | null = null;
   let outcome: DrillRunResults;

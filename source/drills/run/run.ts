@@ -8,7 +8,6 @@ import { type AppProbe, proveAppReads, waitForHealthyApps } from '../../applicat
 import { startWorkload } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
-import { preferShortPauses } from '../../base/low-memory.ts';
 import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import { lockForFaults } from '../../journal/stack-lock.ts';
 import { openLedgers } from '../../ledger/ledgers.ts';
@@ -99,7 +98,6 @@ async function performDrill(session: DrillSession): Promise<DrillReport> {
   // A drill that is already blocked must not write to the databases.
   if (plan.missing.length > 0) return buildNotRunReport(identityOf(session), unmetPreconditionsOf(plan));
 
-  onClose(preferShortPauses());
   const injector = await platform.faults?.open();
   const kinds = plan.breaks.map(({ fault }) => fault.kind);
   await injector?.setUp?.(kinds, project, (step) => recorder.enter('preparing', `the helper image (${step})`));

@@ -2,8 +2,6 @@
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
 import { type ConversionOptions, convertArchive, convertArchiveSchema } from './dump-archive.ts';
@@ -12,7 +10,6 @@ import type { PsqlTarget } from './restore-psql.ts';
 
 const gzipMagicNumber = 0x1f8b;
 const chunkBytes = 256 * 1024;
-const collectEveryBytes = 2 * 1024 * 1024;
 /** About how much larger the SQL is than a compressed archive. */
 const archiveExpansion = 5;
 
@@ -120,36 +117,9 @@ async function* withUnixLineEndings(chunks: AsyncIterable<Buffer>): AsyncGenerat
   }
 }
 
-/**
- * Passes chunks through, and forces a garbage collection every 2 MB. Buffers live outside V8's heap, so tens of
- * megabytes would otherwise pile up. Reusing one buffer is unsafe, because a stream may keep it after confirming the
- * write.
- */
-async function* freeingUsedChunks(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let collectGarbage: NodeJS.GCFunction | undefined;
-  let bytes = 0;
-  let collections = 0;
-  for await (const chunk of chunks) {
-    yield chunk;
-    bytes += chunk.length;
-    if (bytes < collectEveryBytes) continue;
-    bytes = 0;
-    collectGarbage ??= exposeGarbageCollector();
-    collections += 1;
-    // An occasional major collection frees an archive's chunks, which wait long enough to reach V8's old generation.
-    collectGarbage({ type: collections % 16 === 0 ? 'major' : 'minor' });
-  }
-}
-
-/** Returns V8's `gc` function. It is taken from a new context, because --expose-gc does not affect existing ones. */
-function exposeGarbageCollector(): NodeJS.GCFunction {
-  setFlagsFromString('--expose-gc');
-  return runInNewContext('gc');
-}
-
 export async function* readDumpChunks(path: string, onRead?: OnRead): AsyncGenerator<Buffer> {
   try {
-    yield* withUnixLineEndings(freeingUsedChunks(await openDump(path, onRead)));
+    yield* withUnixLineEndings(await openDump(path, onRead));
   } catch (error) {
     throw new StackError('precondition.unreadable-file', `cannot read ${path} to the end`, { cause: error });
   }
@@ -160,7 +130,7 @@ export const readArchiveSql = (
   path: string,
   signal?: AbortSignal,
   onRead?: OnRead,
-): AsyncGenerator<Buffer> => freeingUsedChunks(convertArchive(server, readDumpChunks(path, onRead), { signal }));
+): AsyncGenerator<Buffer> => convertArchive(server, readDumpChunks(path, onRead), { signal });
 
 /** Returns why the dump cannot be restored on this server version, or null. `server` is `server_version_num`. */
 export function restoreVersionProblem(path: string, dump: Pick<DumpSummary, 'version'>, server: number): string | null {
