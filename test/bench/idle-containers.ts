@@ -1,7 +1,10 @@
 import Docker from 'dockerode';
+import { project } from '../helpers/stack.ts';
 
 const label = 'paws-top.bench';
 const batchSize = 8;
+/** With the image of a member, each of these containers would be taken for a member too. */
+const image = 'paws-top/base:trixie';
 
 /**
  * Starts idle containers in the stack's project, so that they are listed and sampled like any other. Returns a cleanup
@@ -10,7 +13,6 @@ const batchSize = 8;
 export async function addIdleContainers(count: number): Promise<() => Promise<void>> {
   const docker = new Docker();
   await removeIdleContainers(docker); // left over from a killed run
-  const image = await anImageOfTheStack(docker);
   const remove = () => removeIdleContainers(docker);
   try {
     await inBatches(
@@ -25,8 +27,12 @@ export async function addIdleContainers(count: number): Promise<() => Promise<vo
           StopSignal: 'SIGKILL',
           Labels: {
             [label]: 'idle',
-            'com.docker.compose.project': 'paws',
+            'com.docker.compose.project': project,
             'com.docker.compose.service': `idle${number}`,
+            // Without these, neither paws-top nor `docker compose ps` takes it for a container of the project.
+            'com.docker.compose.container-number': '1',
+            'com.docker.compose.config-hash': 'idle',
+            'com.docker.compose.oneoff': 'False',
           },
           HostConfig: { NetworkMode: 'none', LogConfig: { Type: 'none', Config: {} } },
         });
@@ -43,14 +49,6 @@ export async function addIdleContainers(count: number): Promise<() => Promise<vo
 async function removeIdleContainers(docker: Docker): Promise<void> {
   const found = await docker.listContainers({ all: true, filters: { label: [label] } });
   await inBatches(found, ({ Id }) => docker.getContainer(Id).remove({ force: true, v: true }));
-}
-
-/** Uses the stack's smallest image (Redis), so that the benchmark measures only the number of containers. */
-async function anImageOfTheStack(docker: Docker): Promise<string> {
-  const running = await docker.listContainers({ filters: { label: ['com.docker.compose.project=paws'] } });
-  const redis = running.find(({ Labels }) => Labels['com.docker.compose.service']?.startsWith('redis'));
-  if (redis === undefined) throw new Error('the stack is not running; run paws-top up full');
-  return redis.ImageID;
 }
 
 async function inBatches<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
