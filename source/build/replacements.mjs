@@ -34,7 +34,7 @@ const replacements = [
       };`,
   },
   {
-    // Saves 20 ms of `status`. pg logs in with Web Crypto, which is slow to load and takes a thread for each step.
+    // Saves 30 ms in profiles of `status`. pg logs in with Web Crypto, which loads slowly and needs a thread for each step.
     specifier: /^\.\/utils$/,
     importer: /pg.lib.crypto.sasl\.js$/,
     contents: `export * from '../systems/postgres/scram-crypto.ts';`,

@@ -67,7 +67,7 @@ test("the answer is the fresh report and not the screen's, but neither an unknow
   const shown = monitor.store.get()?.report as Report;
   const withLevel = (level: 'down' | 'unknown'): Report => ({ ...shown, verdict: { level, reasons: [] } });
   makeFreshReport.mockResolvedValue(withLevel('down'));
-  await expect.poll(ask, patience).toEqual({ text: 'DOWN paws\n', exitCode: 2 });
+  await expect.poll(() => ask(), patience).toEqual({ text: 'DOWN paws\n', exitCode: 2 });
   expect(await ask({ wait: true })).toBeNull();
   makeFreshReport.mockResolvedValue(withLevel('unknown'));
   expect(await ask()).toBeNull();
