@@ -17,5 +17,5 @@ export function enableOptimizingCompiler(): void {
  * grown the young generation enough that a poll's objects die in it.
  */
 export function keepHeapSmall(): void {
-  setFlagsFromString('--semi-space-growth-factor=1 --heap-growing-percent=50');
+  setFlagsFromString('--semi-space-growth-factor=1 --heap-growing-percent=30');
 }
