@@ -42,7 +42,7 @@ export function openSentinelProbe(access: MemberAccess, timeoutMs: number): Prob
   // These three persist between polls. A poll that skips CKQUORUM reports each master's last answer again.
   const quorumChecks = new Map<string, QuorumCheck>();
   let masterNames: readonly string[] = [];
-  let quorumCheckedAt = 0;
+  let quorumCheckedAt = Number.NEGATIVE_INFINITY;
 
   /** Builds the REPLICAS, SENTINELS and optional CKQUORUM commands for these masters, and a parser for the replies. */
   const peerQueries = (names: readonly string[], withQuorumCheck: boolean) => {
