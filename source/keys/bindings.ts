@@ -80,7 +80,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'log.last', chords: ['G', 'end'], scope: 'log', intent: { ui: 'jump', to: 'last' },
     label: 'newest line', help: 'Go to the newest line and follow new lines' },
   { id: 'log.search', chords: ['/'], scope: 'log', intent: { ui: 'filter' },
-    label: 'search', help: 'Search by regular expression; case is ignored if the pattern is all lower case', hint: { priority: 84 } },
+    label: 'search', help: 'Search by regular expression (in lower case, it ignores case); begin with ! to hide the matching lines', hint: { priority: 84 } },
   { id: 'log.next', chords: ['n'], scope: 'log', intent: { ui: 'log-hit', by: 1 },
     label: 'next match', help: 'Go to the next (newer) match; in follow mode, go to the newest match',
     hint: { priority: 78, keys: ['n', 'N'], label: 'next/previous' } },
@@ -284,7 +284,5 @@ export const keyBindings: readonly KeyBinding[] = [
 ];
 
 function createPaneBinding({ id, number, key }: NumberedPane): KeyBinding {
-  const intent = { ui: 'pane', to: id } as const;
-  const binding = { id: `pane.${id}`, chords: [String(number)], scope: 'global', intent, ...key } as const;
-  return isOptionalPane({ number }) ? { ...binding, isOptionalPane: true } : binding;
+  return { id: `pane.${id}`, chords: [String(number)], scope: 'global', intent: { ui: 'pane', to: id }, ...key };
 }

@@ -30,9 +30,9 @@ export function formatBindingKeys(binding: KeyBinding, ascii = false): string {
   return binding.chords.map((chord) => formatChord(chord, ascii)).join(' ');
 }
 
-/** Returns the help entries for the keys available in every stack, followed by those for the mouse. */
+/** Returns the help entries for the keys, followed by those for the mouse. */
 const helpGroups = () => [
-  ...groupBindingsByScope(({ isOptionalPane }) => isOptionalPane !== true).map(({ title, bindings }) => ({
+  ...groupBindingsByScope().map(({ title, bindings }) => ({
     title,
     entries: bindings.map((binding) => ({ keys: formatBindingKeys(binding), help: binding.help })),
   })),

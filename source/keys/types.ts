@@ -71,8 +71,6 @@ export type KeyBinding = {
   readonly help: string;
   /** The binding changes the stack and is unavailable with --read-only. */
   readonly changesStack?: true;
-  /** The binding opens an optional system's pane and is unavailable if the stack lacks that system. */
-  readonly isOptionalPane?: true;
   /** This binding gives up its key if the user's settings assign it to another, as the key was once unused. */
   readonly yieldsKey?: true;
   /** The binding is not offered on a platform without this capability. */

@@ -42,6 +42,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     positionOf: (line) => (contains(line) ? order.search((slot) => isBefore(slot, line.slot)) : null),
     positionAt: (moment) => order.search((slot) => readColumnValue(entryMs, slot) < moment),
     idOf: (slot) => ({ slot, seq: readColumnValue(seq, slot) }),
+    arrival: (slot) => readColumnValue(seq, slot) - store.lastClearedSeq,
     contains,
     ms: (slot) => readColumnValue(ms, slot),
     ns: (slot) => readColumnValue(ns, slot),
@@ -110,6 +111,10 @@ class LogLineStore {
 
   get counts(): LogBuffer['counts'] {
     return { added: this.#added, lost: this.#evicted, keptBytes: this.#keptBytes };
+  }
+
+  get lastClearedSeq(): number {
+    return this.#lastSeq - this.#added;
   }
 
   get version(): number {

@@ -66,6 +66,8 @@ export type LogBuffer = {
   positionAt(ms: number): number;
   idOf(slot: number): LogLineId;
   contains(line: LogLineId): boolean;
+  /** What `counts.added` was just after the line was added. */
+  arrival(slot: number): number;
   /** The line's timestamp in epoch ms. */
   ms(slot: number): number;
   /** The nanoseconds that the line's timestamp has beyond the whole millisecond. */

@@ -33,6 +33,20 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
   return [...new Map(rows.map((row) => [row.name, row])).values()];
 }
 
+export const hasDatabase = ({ postgres, patroni, redis }: Report): boolean => (postgres ?? patroni ?? redis) != null;
+
+const maxSmallStackMembers = 4;
+
+/** Whether the stack has a database and few servers, but no etcd, Patroni or Sentinel. */
+export function isSmallStack(report: Report): boolean {
+  if (!hasDatabase(report) || (report.etcd ?? report.patroni ?? report.sentinel) != null) return false;
+  return systemNames.reduce((sum, system) => sum + membersIn(report, system).length, 0) <= maxSmallStackMembers;
+}
+
+/** Such a server is not meant to survive its own failure, so nothing is said about its tolerance. */
+export const isSingleServer = (report: Report, cluster: { readonly members: readonly unknown[] }): boolean =>
+  cluster.members.length === 1 && isSmallStack(report);
+
 /** Returns an error message if any system in `targets`, or one that it depends on, has several clusters; else null. */
 export function ambiguousClusterMessage(
   { clusters = [] }: Report,

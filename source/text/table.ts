@@ -53,6 +53,8 @@ export const nextSortOrder = ({ column, descending }: SortableColumn, before: So
 export type TableSection = {
   readonly keys: readonly string[];
   readonly hasHeader: boolean;
+  /** Names a table that follows another, on the line between them. */
+  readonly caption?: Spans;
   readonly sortable: readonly SortableColumn[];
   header(columns: number): Spans;
   row(index: number, columns: number): Spans;

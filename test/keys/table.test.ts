@@ -92,12 +92,11 @@ test('no function key is bound, because Ink does not deliver them', () => {
 
 test('the Markdown and text references list every binding, the Markdown as a three-column table', () => {
   const markdown = formatKeysAsMarkdown();
-  const listed = all.filter(({ isOptionalPane }) => isOptionalPane !== true);
-  for (const { help } of listed) {
+  for (const { help } of all) {
     expect(markdown).toContain(help);
     expect(formatKeysAsText()).toContain(help);
   }
   const lines = markdown.trim().split('\n');
-  expect(lines).toHaveLength(listed.length + mouseHelp.entries.length + 2);
+  expect(lines).toHaveLength(all.length + mouseHelp.entries.length + 2);
   for (const line of lines) expect(line).toMatch(/^\|[^|]+\|[^|]+\|[^|]+\|$/);
 });

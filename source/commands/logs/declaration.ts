@@ -18,6 +18,7 @@ const logsFlags = {
   since,
   tail: optional('N', 'read only the last N lines of each service, counted before filtering', parseTail),
   grep: text('RE', 'show lines that match this regular expression (case-insensitive if it is all lowercase)'),
+  exclude: text('RE', 'hide lines that match this regular expression'),
   // Without a number, this is kubectl's flag.
   context: {
     ...integer('N', 'show this many lines around each --grep match', { default: 0, min: 0, max: 1_000 }),
@@ -39,7 +40,7 @@ export type LogsFlags = FlagValues<typeof logsFlags>;
 
 /** @throws StackError `usage` */
 function checkLogFlags(flags: LogsFlags): void {
-  const conflicting = (['from', 'grep', 'level', 'json', 'timestamps'] as const).find((name) => flags[name]);
+  const conflicting = (['from', 'grep', 'exclude', 'level', 'json', 'timestamps'] as const).find((name) => flags[name]);
   if (flags.archive !== undefined && conflicting !== undefined)
     throw conflictingFlagsError(`cannot use --${conflicting} with --archive, which saves all lines and prints none`);
   if (flags.context > 0 && flags.grep === undefined)

@@ -1,3 +1,4 @@
+import type { RegexMatcher } from '../../logs/finder/finder-matcher.ts';
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
 import { type LogLevel, logLevels } from '../../logs/types.ts';
@@ -11,16 +12,27 @@ export type LogFilterOptions = {
   /** The minimum log level; null for all. */
   readonly level: LogLevel | null;
   /** Tests each text against the `--grep` pattern. Null if there is no pattern, in which case every line matches. */
-  readonly test: ((texts: readonly string[]) => Promise<readonly boolean[]>) | null;
+  readonly test: RegexMatcher['test'] | null;
+  /** The same for `--exclude`. Its matches are not shown as context either. */
+  readonly exclude?: RegexMatcher['test'] | undefined;
   /** The number of lines from the same source to include before and after each match. */
   readonly context: number;
 };
 
 /**
- * Filters lines by `--level`, `--grep` and `--context`. Leading context is printed right before its match, even if that
+ * Filters lines by `--level`, `--exclude`, `--grep` and `--context`. Leading context is printed right before its match, even if that
  * breaks time order across sources: waiting for a possible match would delay every service.
  */
-export function createLogFilter({ level, test, context }: LogFilterOptions): LogLineFilter {
+export function createLogFilter({ exclude, ...options }: LogFilterOptions): LogLineFilter {
+  const filter = createMatchFilter(options);
+  if (exclude === undefined) return filter;
+
+  const isKept = async (texts: readonly string[]) => (await exclude(texts)).map((isMatch) => !isMatch);
+  const rest = createMatchFilter({ level: null, test: isKept, context: 0 });
+  return { select: async (lines) => filter.select(await rest.select(lines)) };
+}
+
+function createMatchFilter({ level, test, context }: LogFilterOptions): LogLineFilter {
   const minLevel = level === null ? 0 : logLevels.indexOf(level);
   const addContext = createContextSelector(context);
   let previousBatch: Promise<unknown> = Promise.resolve();

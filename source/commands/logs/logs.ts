@@ -30,13 +30,19 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   const signal = AbortSignal.any([interrupted, output.closed]);
   const sources = createLogSourceRegistry();
   const matcher = flags.grep === undefined ? null : createRegexMatcher(flags.grep);
+  const excluder = flags.exclude === undefined ? null : createRegexMatcher(flags.exclude);
   const terminal = stdout.isTTY === true;
   const needsLevels = flags.level !== undefined || flags.json || color;
 
   // The printer and the reader need each other, so `read` fills this in once the reader exists.
   let pauseReader: (source: number, isPaused: boolean) => void = () => {};
   const printer = createLogPrinter({
-    selection: createLogFilter({ level: flags.level ?? null, test: matcher?.test ?? null, context: flags.context }),
+    selection: createLogFilter({
+      level: flags.level ?? null,
+      test: matcher?.test ?? null,
+      exclude: excluder?.test,
+      context: flags.context,
+    }),
     format: flags.json
       ? createJsonLogFormatter(sources)
       : createTextLogFormatter({ sources, color, terminal, strip: !flags.color, timestamps: flags.timestamps }),
@@ -62,6 +68,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   } finally {
     printer.stop();
     matcher?.close();
+    excluder?.close();
   }
 
   async function read(): Promise<void> {

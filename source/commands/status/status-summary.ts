@@ -8,6 +8,7 @@ import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.
 import { problemsOf } from '../../model/finding.ts';
 import { describeLinkState, isOwnClient, type Link } from '../../model/link.ts';
 import type { Report } from '../../model/report.ts';
+import { isSmallStack } from '../../stack/clusters.ts';
 import {
   colourize,
   formatHeading,
@@ -35,7 +36,7 @@ export function summarizeStatus(
   const summary = [
     ...healthy.map(({ lines }) => lines[0] ?? ''),
     ...summarizeLinks(report.evidence?.links ?? [], options),
-    ...summarizeEntryPoints(entryPoints, options),
+    ...summarizeEntryPoints(isSmallStack(report) ? 'logins' : 'entry points', entryPoints, options),
     ...summarizeLimits(report.evidence?.limits ?? [], options),
     ...summarizeErrors(report.evidence?.errors ?? [], at, options),
     ...summarizeFailovers(failovers, at, options),
@@ -46,7 +47,7 @@ export function summarizeStatus(
   const { project, width } = options;
   const command =
     project === undefined ? 'paws-top status --verbose' : shell`paws-top status --verbose --project ${project}`;
-  const hint = wrapWords(`${command} shows every member, entry point and limit.`, width);
+  const hint = wrapWords(`${command} shows the details.`, width);
   return [
     ...affected.map(({ lines }) => [...lines]),
     ...evidenceBlocks(narrowEvidenceToProblems(report), options),
@@ -78,12 +79,12 @@ function summarizeLinks(links: readonly Link[], options: TextOptions): string[] 
   return texts.length === 0 ? [] : [formatHeading('links', null, texts, options)];
 }
 
-function summarizeEntryPoints(rows: readonly EntryPointRow[], options: TextOptions): string[] {
+function summarizeEntryPoints(title: string, rows: readonly EntryPointRow[], options: TextOptions): string[] {
   if (rows.length === 0) return [];
 
   const byResult = Map.groupBy(rows, ({ result }) => result.replace('-', ' '));
   const counts = [...byResult].map(([result, { length }]) => `${length} ${result}`);
-  return [formatHeading('entry points', null, counts, options)];
+  return [formatHeading(title, null, counts, options)];
 }
 
 function summarizeLimits(rows: readonly LimitRow[], options: TextOptions): string[] {

@@ -11,7 +11,7 @@ import { findQuoteIn } from '../../model/quotes.ts';
 import type { Report } from '../../model/report.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
 import { type CauseGroup, groupByCause } from '../../stack/causes/groups.ts';
-import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
+import { clustersIn, describeStackSize, isSingleServer } from '../../stack/clusters.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
@@ -100,10 +100,11 @@ function chooseContexts(groups: readonly CauseGroup[]): ReadonlyMap<CauseGroup, 
   return contexts;
 }
 
-function toleranceLines(report: Report, { width }: TextOptions): string[] {
+function toleranceLines(report: Report, { width, isTerminal }: VerdictOptions): string[] {
   const canLose: string[] = [];
   for (const system of systemNames) {
     for (const cluster of clustersIn(report, system)) {
+      if (isTerminal && isSingleServer(report, cluster.report)) continue;
       const tolerance = systemByName(system)?.canLose?.(cluster.report);
       const label = cluster.name ? `${system} ${cluster.name}` : system;
       if (tolerance != null) canLose.push(`${label} ${tolerance}`);

@@ -1,6 +1,7 @@
 import { createListeners } from '../../monitor/store.ts';
 import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
 import {
+  isHidingSearch,
   type MatchRanges,
   parseSearchPattern,
   type RegexSpec,
@@ -202,9 +203,10 @@ class WorkerLogFinder implements LogFinder {
   }
 
   #startSearch(pattern: string): void {
-    const parsed = parseSearchPattern(pattern);
+    const isHiding = isHidingSearch(pattern);
+    const parsed = parseSearchPattern(isHiding ? pattern.slice(1) : pattern);
     if ('source' in parsed) {
-      this.#switchTo({ pattern, caughtUp: false, expression: parsed, error: null });
+      this.#switchTo({ pattern, caughtUp: false, expression: isHiding ? negate(parsed) : parsed, error: null });
       this.#queueAll();
     } else {
       this.#switchTo({ pattern, caughtUp: false, expression: null, error: parsed.error });
@@ -220,6 +222,12 @@ class WorkerLogFinder implements LogFinder {
     this.#highlights.clear();
   }
 }
+
+/** Matches the lines to keep, so that a line stays hidden until it has been tested. A bare `!` keeps all. */
+const negate = ({ source, flags }: RegexSpec): RegexSpec => ({
+  source: source === '' ? '^' : `^(?![^]*?(?:${source}))`,
+  flags,
+});
 
 function createWorkspace({ chunk, offset, length, seq }: SharedLogMemory): SearchWorkspace {
   const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * Int32Array.BYTES_PER_ELEMENT));

@@ -32,6 +32,8 @@ export type PaneOptions = {
   readonly filter: TextFilter;
   readonly sort: SortOrder | undefined;
   readonly showStopped: boolean;
+  /** The pane fills the screen, and shows its details. */
+  readonly isZoomed?: boolean;
   /** The key of the selected row, which stays visible whatever its state. */
   readonly selected: string | undefined;
   /** The current time in epoch ms, used to compute ages. */
@@ -57,12 +59,12 @@ export type PaneContent = {
   readonly facts: readonly TextSpan[];
   /** Replaces `facts` while the pane has only one line. */
   readonly summaryFacts?: readonly TextSpan[];
-  /** The number of rows that no other pane shows in some form. They come first in `compactSections`. */
+  /** The number of rows that no other pane shows in some form. They come first in `compact`. */
   readonly essentialRows?: number;
   readonly level: Level;
   readonly sections: readonly TableSection[];
-  /** Replaces `sections` when not all rows fit. */
-  readonly compactSections?: () => readonly TableSection[];
+  /** Replaces the facts and the sections when not all rows fit. */
+  readonly compact?: () => Pick<PaneContent, 'facts' | 'sections'>;
   readonly emptyMessage: string;
 };
 
@@ -183,12 +185,15 @@ export function parseMemberRowKey(key: string): { readonly system: SystemName; r
   return { system: member.slice(0, end) as SystemName, name: member.slice(end + 1) };
 }
 
+/** Counters and round trips say nothing at a glance, so only the zoomed pane has them. */
+const detailColumns: readonly string[] = ['raft', 'term', 'epoch', 'rtt'];
+
 /** Builds the table of a system's members. A member whose last poll failed shows its problem in place of its figures. */
 export function memberTable<Row extends MemberRowBase>(
   system: SystemName,
   { columns, rows }: { readonly columns: readonly Column<Row>[]; readonly rows: readonly Row[] },
   view: StackView,
-  { sort, now, cluster, isStarting = false }: PaneOptions,
+  { sort, now, cluster, isZoomed, isStarting = false }: PaneOptions,
 ): TableSection {
   const clusterName = cluster?.system === system ? cluster.name : null;
   const problems = problemsOf(view.report.verdict).filter(
@@ -208,9 +213,9 @@ export function memberTable<Row extends MemberRowBase>(
   }
 
   return createTableSection({
-    columns: columns.map((column, index) =>
-      index === 0 ? toNameColumn(column, rows, isFailing, clusterName) : column,
-    ),
+    columns: columns
+      .filter(({ id }) => isZoomed || !detailColumns.includes(id))
+      .map((column, index) => (index === 0 ? toNameColumn(column, rows, isFailing, clusterName) : column)),
     rows,
     key: ({ name }) => memberKey(system, name, cluster),
     problemMessages: listMessages,
@@ -245,7 +250,7 @@ type Named = { readonly name: string };
 
 export const memberNameColumn = <Row extends Named>(isLeader: (row: Row) => boolean): Column<Row> => ({
   id: 'name',
-  title: 'MEMBER',
+  title: 'NAME',
   kind: 'identity',
   width: 8,
   grows: { by: 'content', max: 24 },

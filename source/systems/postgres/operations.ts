@@ -63,7 +63,8 @@ function describeAmbiguity({ snapshot }: StackState): string | null {
   return `cannot tell whether ${names} and ${cluster.name} are one cluster: start every server, or use ${shell`--cluster ${cluster.name}`}`;
 }
 
-function describePrimaryLoss({ leader, manager, hasAutomaticFailover }: PostgresReport): string {
+function describePrimaryLoss({ leader, manager, hasAutomaticFailover, members }: PostgresReport): string {
+  if (members.length === 1 && hasAutomaticFailover === false) return `Writes stop until ${leader} is back.`;
   return hasAutomaticFailover === false
     ? `${leader} is the primary, and there is no automatic failover: writes stop until it is back.`
     : `${leader} is the primary: writes stop, and ${manager ?? 'a failover manager'} may promote a standby. ${leader} must then rejoin as a standby, or both accept writes.`;

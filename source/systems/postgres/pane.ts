@@ -16,7 +16,7 @@ import {
   type SystemPane,
   sparklineColumn,
 } from '../contract/pane.ts';
-import { describeFailover } from './rows.ts';
+import { listFailoverFacts } from './rows.ts';
 import type { PostgresReport, PostgresRow } from './types.ts';
 
 export const postgresPane: SystemPane = {
@@ -36,12 +36,12 @@ export const postgresPane: SystemPane = {
     const { leader } = postgres;
     const columns = omitUnusedColumns(columnsFor(view.history, leader), postgres.members);
     const state = [span(describeLeader('primary', leader, postgres)), formatWritability(postgres)];
-    const failover = span(sanitizeText(describeFailover(postgres)));
+    const failover = listFailoverFacts(postgres).map((text) => span(sanitizeText(text)));
 
     return {
       level: postgres.verdict,
-      facts: [...state, failover],
-      summaryFacts: [...state, ...listFigures(postgres), failover],
+      facts: [...state, ...failover],
+      summaryFacts: [...state, ...listFigures(postgres), ...failover],
       sections: [memberTable('postgres', { columns, rows }, view, options)],
       emptyMessage: 'no member matches',
     };

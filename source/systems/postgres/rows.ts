@@ -189,13 +189,14 @@ export function listUncheckedNotes(node: PostgresNode, nodes: readonly PostgresN
   return notes;
 }
 
-/** Describes how a cluster fails over, for titles. */
-export function describeFailover(report: PostgresReport): string {
-  const { provider, hasAutomaticFailover } = report;
+/** Describes how a cluster fails over, for titles. Nobody expects that of a single server. */
+export function listFailoverFacts(report: PostgresReport): readonly string[] {
+  const { provider, hasAutomaticFailover, members } = report;
   const manager = report.manager ?? report.possibleManager ?? null;
-  if (provider !== undefined) return `managed by ${provider}`;
-  if (hasAutomaticFailover === null) return manager === null ? 'failover unknown' : `${manager}, failover unknown`;
-  return hasAutomaticFailover ? `failover by ${manager}` : 'no automatic failover';
+  if (provider !== undefined) return [`managed by ${provider}`];
+  if (members.length === 1 && manager === null) return [];
+  if (hasAutomaticFailover === null) return [manager === null ? 'failover unknown' : `${manager}, failover unknown`];
+  return [hasAutomaticFailover ? `failover by ${manager}` : 'no automatic failover'];
 }
 
 /** Programs that can be set up to promote a standby from outside, which leaves no trace in the servers. */

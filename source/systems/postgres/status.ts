@@ -1,7 +1,7 @@
 import { formatCount, formatLag, formatRate, missingValue, roleDisplayName } from '../../base/format.ts';
 import { cell, rightAlignedCell } from '../../text/plain-table.ts';
 import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../contract/status.ts';
-import { describeFailover } from './rows.ts';
+import { listFailoverFacts } from './rows.ts';
 import type { PostgresReport } from './types.ts';
 
 function describeWritability(writable: boolean | null): string {
@@ -14,7 +14,7 @@ export const postgresStatusTable: StatusTableSpec<PostgresReport> = {
     `primary ${report.leader ?? 'none'}`,
     describeWritability(report.writable),
     `TL ${report.timeline ?? '?'}`,
-    describeFailover(report),
+    ...listFailoverFacts(report),
   ],
   columns: ['MEMBER', 'ROLE', 'STATE', ...['TL', 'LAG', 'TPS', 'CONN'].map((title) => rightAlignedCell(title)), 'NOTE'],
   cells: (row, report) => [

@@ -4,7 +4,7 @@ import type { Level } from '../../base/levels.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { MetricHistory, StackView } from '../../model/view.ts';
 import { applyFilter } from '../../text/filter.ts';
-import { span, type TextSpan } from '../../text/spans.ts';
+import { joinSpans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, leftAlignedColumn, rightAlignedColumn, type TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import type { HasNumericField } from '../contract/metrics.ts';
@@ -33,13 +33,20 @@ export const redisPane: SystemPane = {
   typicalLines: 9,
   present: (report) => report.redis !== null || report.sentinel !== null,
   content(view, options) {
-    const { redis, sentinel } = view.report;
-    const titleWithSentinel = redis === null ? 'Sentinel' : 'Redis · Sentinel';
+    const { redis } = view.report;
+    const sentinelFacts = listSentinelFacts(view);
+    const redisFacts = redis === null ? [] : listRedisFacts(redis);
     return {
-      title: sentinel === null ? 'Redis' : titleWithSentinel,
+      title: redis === null ? 'Sentinel' : 'Redis',
       level: worstVerdictOf(view),
-      facts: listTitleFacts(view),
-      summaryFacts: [...listTitleFacts(view), ...listSingleServerFigures(redis?.members ?? [])],
+      facts: redis === null ? sentinelFacts : redisFacts,
+      summaryFacts: [
+        ...redisFacts,
+        ...sentinelFacts.map((fact, index) =>
+          index === 0 && redis ? span(`Sentinel ${fact.text}`, fact.style) : fact,
+        ),
+        ...listSingleServerFigures(redis?.members ?? []),
+      ],
       sections: buildSections(view, options),
       emptyMessage: 'no member matches the filter',
     };
@@ -59,14 +66,13 @@ function worstVerdictOf({ report: { redis, sentinel } }: StackView): Level {
   return (['down', 'unknown', 'degraded'] as const).find((level) => levels.includes(level)) ?? 'ok';
 }
 
-function listTitleFacts({ report: { redis, sentinel } }: StackView): TextSpan[] {
-  return [
-    redis === null ? null : span(describeMasters(redis)),
-    redis?.unwrittenMs === undefined ? null : span(formatNotWritable(redis.unwrittenMs), 'bad'),
-    sentinel === null ? null : formatAgreement(sentinel, redis),
-    sentinel?.tilt ? span('TILT', 'bad') : null,
-  ].filter((fact) => fact !== null);
+function listRedisFacts(redis: RedisReport): readonly TextSpan[] {
+  const unwritten = redis.unwrittenMs === undefined ? [] : [span(formatNotWritable(redis.unwrittenMs), 'bad')];
+  return [span(describeMasters(redis)), ...unwritten];
 }
+
+const listSentinelFacts = ({ report: { redis, sentinel } }: StackView): readonly TextSpan[] =>
+  sentinel === null ? [] : [formatAgreement(sentinel, redis), ...(sentinel.tilt ? [span('TILT', 'bad')] : [])];
 
 /** Names the master, or counts the masters of a Redis Cluster, where each holds a share of the keys. */
 function describeMasters(report: RedisReport): string {
@@ -95,9 +101,11 @@ function buildSections(view: StackView, options: PaneOptions): readonly TableSec
   const nodes = applyFilter(filter, redis?.members ?? [], searchText);
   const sentinels = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
   const columns = omitUnusedColumns(redisColumns(view.history), redis?.members ?? []);
+  const facts = listSentinelFacts(view).map((fact) => [fact]);
+  const caption = [span('Sentinel'), span(' ── ', 'faint'), ...joinSpans(facts, ' · ')];
   return [
     memberTable('redis', { columns, rows: nodes }, view, options),
-    memberTable('sentinel', { columns: sentinelColumns, rows: sentinels }, view, options),
+    { ...memberTable('sentinel', { columns: sentinelColumns, rows: sentinels }, view, options), caption },
   ].filter((part) => part.keys.length > 0);
 }
 
@@ -109,7 +117,7 @@ const numericCell = <Field extends string>(field: Field, format = formatCount) =
 
 /** A column's two numbers are its width and its priority. If not all columns fit, a higher priority wins. */
 const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
-  { ...memberNameColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
+  { ...memberNameColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), width: 9 },
   leftAlignedColumn('role', 'ROLE', 7, 90, {
     cell: (row) => roleCell(roleDisplayName(row.role)),
     sort: (row) => row.role,
@@ -142,7 +150,7 @@ function masterStateOf(row: SentinelRow): TextSpan {
 }
 
 const sentinelColumns: readonly Column<SentinelRow>[] = [
-  { ...memberNameColumn<SentinelRow>(() => false), title: 'SENTINEL', width: 9 },
+  { ...memberNameColumn<SentinelRow>(() => false), width: 9 },
   leftAlignedColumn('sees', 'MASTER', 12, 90, {
     cell: (row) => sanitizeText(row.masterSeen ?? '–'),
     sort: (row) => row.masterSeen,

@@ -13,7 +13,7 @@ function chooseColumns(rows: readonly Row[], now: number): readonly Column<Row>[
   if (rows.some(({ client }) => client !== null))
     columns.push(contentWidthColumn('CLIENT', 6, 16, ({ client }) => client ?? '–'));
   if (rows.some(({ member }) => member !== null))
-    columns.push(contentWidthColumn('MEMBER', 3, 16, ({ member }) => member ?? '–'));
+    columns.push(contentWidthColumn('SERVER', 3, 16, ({ member }) => member ?? '–'));
 
   const describe = ({ text, statement }: Row): string => (statement === null ? text : `${text} · ${statement}`);
   const title = rows.some(({ statement }) => statement !== null) ? 'ERROR · STATEMENT' : 'ERROR';

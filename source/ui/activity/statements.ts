@@ -49,7 +49,7 @@ function statementCell(row: StatementRow): TextSpan {
   return countBlocked(row) > 0 ? span(`▲ blocked ${age} · ${text}`, 'strong') : span(`running ${age} · ${text}`);
 }
 
-const memberColumn = contentWidthColumn<StatementRow>('MEMBER', 2, 16, ({ member }) => member);
+const memberColumn = contentWidthColumn<StatementRow>('SERVER', 2, 16, ({ member }) => member);
 const statementColumns: readonly Column<StatementRow>[] = [
   leftAlignedColumn('text', 'STATEMENT', 36, 9, {
     grows: { by: 'room', max: 300 },

@@ -6,7 +6,7 @@ import type { Report } from '../../model/report.ts';
 import type { StackView } from '../../model/view.ts';
 import { textWithEvidence } from '../../stack/causes/explanations.ts';
 import { orderByCause } from '../../stack/causes/groups.ts';
-import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
+import { clustersIn, describeStackSize, isSingleServer, isSmallStack } from '../../stack/clusters.ts';
 import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { levelMark, levelSpans, viewAgeMs } from '../../systems/contract/pane.ts';
@@ -16,7 +16,6 @@ import { alignLeftAndRight, fitSpans, joinSpans, type Spans, span, spansWidth } 
 import { sanitizeText } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
 import { StatusLines } from '../components/Rows.tsx';
-import { isSmallStack } from '../overview/panes.ts';
 import { activityIndicators } from './activity-header.ts';
 import { linkToReasonGraphs } from './links.ts';
 import type { OwnStart, ScreenModel } from './screen.ts';
@@ -80,49 +79,38 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
   const shortestIndicators = pickIndicators((wordings) => wordings.at(-1));
 
   const verdict = pending?.title ?? drawVerdict(report);
-  const stack: Spans = [span(sanitizeText(options.title ?? report.stack), 'strong')];
-  const profile: Spans = [span(sanitizeText(nameProfiles(report)))];
-  const fullLabel = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
+  const names = [options.title ?? report.stack, nameProfiles(report)].map((name) => sanitizeText(name));
+  const nameProject = (maxLength: number): Spans =>
+    joinSpans(
+      names.map((name, index) => [span(clip(name, maxLength), index === 0 ? 'strong' : 'plain')]),
+      ' · ',
+    );
+  const project = nameProject(width);
+  const projectWithSize = joinSpans([project, [span(describeStackSize(report))]], ' · ');
   const rightWithUsage = [...indicators, pending === null ? usageSpans(report) : [], time];
 
-  // The least important parts are dropped first. Each layout is tried with each wording of the tolerance.
+  // The least important parts are dropped first: the size, the usage, the tolerance of the healthy systems, and then
+  // the time. The verdict and the project always stay.
   const tolerance = pending?.wordings ?? toleranceWordings(report, 'all');
-  const [longTolerance = [], shortTolerance = []] = tolerance;
-  const fullLeft = joinSpans([verdict, fullLabel, longTolerance], '   ');
-  const fullRight = joinSpans(rightWithUsage, '  ');
-  if (spansWidth(fullLeft) + 2 + spansWidth(fullRight) <= width) return line(fullLeft, fullRight);
-
   const wideLayouts = [
-    { label: fullLabel, right: rightWithUsage },
-    { label: joinSpans([stack, profile], ' · '), right: rightWithUsage },
-    { label: [], right: rightWithUsage },
-    { label: stack, right: [...indicators, time] },
+    { label: projectWithSize, right: rightWithUsage },
+    { label: project, right: rightWithUsage },
+    { label: project, right: [...indicators, time] },
   ];
-  const narrowRightSides = [
-    [...indicators, time],
-    indicators,
-    [...shorterIndicators, time],
-    shorterIndicators,
-    [...shortestIndicators, time],
-    shortestIndicators,
-  ];
-  const noTolerance: readonly Spans[] = [[]];
+  const wide = wideLayouts.flatMap(({ label, right }) =>
+    tolerance.slice(0, 2).map((text) => ({ left: joinSpans([verdict, label, text], '   '), right })),
+  );
 
-  const candidates: { left: Spans[]; right: Spans[] }[] = [];
-  for (const { label, right } of wideLayouts) {
-    for (const text of [longTolerance, shortTolerance]) candidates.push({ left: [verdict, label, text], right });
-  }
-  // The narrow candidates omit the stack's name. They show the tolerance of all systems, of unhealthy ones, or of none.
-  for (const wordings of [tolerance, pending?.wordings ?? toleranceWordings(report, 'unhealthy'), noTolerance]) {
-    for (const right of narrowRightSides) {
-      for (const text of wordings) candidates.push({ left: [joinSpans([verdict, text], '  ')], right });
-    }
-  }
+  const start = joinSpans([verdict, nameProject(Math.floor(width / 4))], '  ');
+  const rightSides = [indicators, shorterIndicators, shortestIndicators].flatMap((all) => [[...all, time], all]);
+  if (pending !== null) rightSides.push([]);
+  const unhealthy = pending === null ? toleranceWordings(report, 'unhealthy') : [];
+  const narrow = [[...tolerance, ...unhealthy], [[]]].flatMap((wordings) =>
+    rightSides.flatMap((right) => wordings.map((text) => ({ left: joinSpans([start, text], '  '), right }))),
+  );
 
-  const fits = ({ left, right }: (typeof candidates)[number]) =>
-    spansWidth(joinSpans([joinSpans(left, '   '), ...right], '  ')) <= width;
-  const chosen = candidates.find(fits) ?? { left: [verdict], right: [historyWordings.at(-1) ?? [], time] };
-  return line(joinSpans(chosen.left, '   '), joinSpans(chosen.right, '  '));
+  const chosen = [...wide, ...narrow].find(({ left, right }) => spansWidth(joinSpans([left, ...right], '  ')) <= width);
+  return line(chosen?.left ?? start, joinSpans(chosen?.right ?? [historyWordings.at(-1) ?? []], '  '));
 }
 
 /**
@@ -180,8 +168,7 @@ function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readon
     if (clusters.length === 0 || (include === 'unhealthy' && level === 'ok')) return null;
     if (level === 'down' || level === 'unknown') return { name, value: levelMark(level), isCount: false };
 
-    // A small stack's single server can never lose a member, so do not show "can lose 0" for it.
-    if (isSmallStack(report) && clusters.every(({ members }) => members.length === 1)) return null;
+    if (clusters.every((cluster) => isSingleServer(report, cluster))) return null;
 
     const counts = clusters.map((cluster) => canLose?.(cluster) ?? null).filter((count) => count !== null);
     if (counts.length === 0) return null;

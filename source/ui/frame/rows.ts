@@ -1,4 +1,4 @@
-import { type Spans, span } from '../../text/spans.ts';
+import { type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { TableSection } from '../../text/table.ts';
 
 /** Counts the lines of the tables, including headings but not the gaps between tables. */
@@ -8,14 +8,20 @@ export const countTableLines = (sections: readonly TableSection[]): number =>
 /** A line that is drawn only if it is visible. `key` identifies a data row, and is null for a heading or a gap. */
 type Row = { readonly key: string | null; readonly draw: () => Spans };
 
-/** Separates the tables with blank lines if there is room. If they do not fit at all, keeps only the first heading. */
+const drawCaption = ({ caption }: TableSection, columns: number): Spans =>
+  caption === undefined
+    ? []
+    : [...caption, span(` ${'─'.repeat(Math.max(0, columns - spansWidth(caption) - 1))}`, 'faint')];
+
+/** Separates the tables with a line if there is room. If they do not fit at all, keeps only the first heading. */
 export function layOutTableRows(sections: readonly TableSection[], columns: number, lines: number): readonly Row[] {
   const spare = lines - countTableLines(sections);
   return sections.flatMap((section, index) => {
     const rows = section.keys.map((key, row): Row => ({ key, draw: () => section.row(row, columns) }));
     if (section.hasHeader && (index === 0 || spare >= 0))
       rows.unshift({ key: null, draw: () => section.header(columns) });
-    if (index > 0 && spare >= sections.length - 1) rows.unshift({ key: null, draw: () => [] });
+    if (index > 0 && spare >= sections.length - 1)
+      rows.unshift({ key: null, draw: () => drawCaption(section, columns) });
     return rows;
   });
 }

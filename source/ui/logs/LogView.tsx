@@ -1,4 +1,5 @@
 import { use, useMemo } from 'react';
+import { isHidingSearch } from '../../logs/finder/finder-jobs.ts';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
@@ -17,6 +18,7 @@ import { createLogPainter } from './log-painter.ts';
 import { createTimestampFormatter } from './log-timestamp.ts';
 import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
 import type { LogLayer } from './log-types.ts';
+import { createLogRepeats, type LogRepeats } from './repeats.ts';
 
 export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
 
@@ -27,7 +29,12 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   const body = useArea();
   const inside = useFrameInside();
   const { buffer, finder, follower } = logs;
-  const filtered = filterLog(layer, display.context, logs);
+  // The pattern to highlight, or null if there is no valid one.
+  const pattern = finder.state?.error === null && !isHidingSearch(finder.state.pattern) ? finder.state.pattern : null;
+  // A search must be able to stop at every match, and raw mode shows the log as it is.
+  const allRepeats = useMemo(() => createLogRepeats(buffer), [buffer]);
+  const repeats = pattern === null && !display.raw ? allRepeats : null;
+  const filtered = filterLog(layer, display.context, logs, repeats);
 
   // The page's height depends on whether there is a status line. That line's hint about a match that is out of sight
   // is not known yet, but it appears only during a search, which has a status line anyway.
@@ -48,12 +55,11 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   const gutter = createLogGutter(shownSources, stamps, body.columns, stackView);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const shift = display.wrap ? 0 : layer.scrollX;
-  // The search pattern, or null if there is no valid one.
-  const pattern = finder.state?.error === null ? finder.state.pattern : null;
   const { mask } = follower;
+  const countRepeats = repeats?.count;
   const painter = useMemo(
-    () => createLogPainter(buffer, finder, { display, theme, columns, rows, shift, pattern, mask }),
-    [buffer, finder, mask, display, theme, columns, rows, shift, pattern],
+    () => createLogPainter(buffer, finder, { display, theme, columns, rows, shift, pattern, mask, countRepeats }),
+    [buffer, finder, mask, display, theme, columns, rows, shift, pattern, countRepeats],
   );
   // A note is a line that paws-top has added, such as "restarted". It never wraps.
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
@@ -96,13 +102,23 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
 }
 
 /** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
-function filterLog(layer: LogLayer, context: number, { buffer, finder, follower }: LogPipeline): FilteredLogView {
+function filterLog(layer: LogLayer, context: number, logs: LogPipeline, repeats: LogRepeats | null): FilteredLogView {
+  const { buffer, finder, follower } = logs;
   const { services, levels, onlyMatches } = layer;
   const selected = follower.sources.filter(({ source }) => isLogSourceSelected(source, services));
   const sources = services === null ? null : new Set(selected.map(({ source }) => source.index));
   const search = finder.state;
   const matches = search !== null && search.error === null ? (slot: number) => finder.matches(slot) : null;
-  return createFilteredLogView(buffer, { sources, levels, matches, context: onlyMatches ? context : null });
+  const searchContext = onlyMatches ? context : null;
+  // The lines of a paused page stay, even if they are repeated meanwhile.
+  const pausedAt = layer.cursor === null ? Infinity : layer.pausedAt;
+  return createFilteredLogView(buffer, {
+    sources,
+    levels,
+    matches,
+    context: isHidingSearch(layer.filter) ? 0 : searchContext,
+    isFolded: (position) => repeats?.isRepeated(position, pausedAt) === true,
+  });
 }
 
 const idsOf = ({ slots }: LogPage, buffer: LogBuffer): readonly LogLineId[] => slots.map((slot) => buffer.idOf(slot));

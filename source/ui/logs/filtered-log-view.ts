@@ -11,6 +11,8 @@ export type LogFilter = {
   readonly matches: ((slot: number) => boolean) | null;
   /** The number of lines to show around each match, or null to show all lines whether or not they match. */
   readonly context: number | null;
+  /** Tests whether the line at a position is folded into a later one. Folded lines are still saved. */
+  readonly isFolded?: (position: number) => boolean;
 };
 
 /** Returns the next position that passes the filter, in the walk's direction, or -1 at the end. */
@@ -126,8 +128,17 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
     return 0;
   }
 
-  const walk = (from: number, direction: 1 | -1): PositionIterator =>
+  const unfoldedWalk = (from: number, direction: 1 | -1): PositionIterator =>
     context === null ? plainWalk(from, direction) : contextWalk(from, direction, context);
+
+  function walk(from: number, direction: 1 | -1): PositionIterator {
+    const next = unfoldedWalk(from, direction);
+    return () => {
+      let position = next();
+      while (position >= 0 && filter.isFolded?.(position)) position = next();
+      return position;
+    };
+  }
 
   const nearestPosition = (line: LogLineId): number => {
     // An evicted line is older than every buffered line.
@@ -136,17 +147,19 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
     return next >= 0 ? next : walk(position, -1)();
   };
 
-  const layout = createLogLayout(buffer, { walk, hitWalk, nearestPosition });
+  const layout = createLogLayout(buffer, { walk, unfoldedWalk, hitWalk, nearestPosition });
   return { passes, walk, nearestPosition, layout };
 }
 
 type LogWalks = Pick<FilteredLogView, 'walk' | 'nearestPosition'> & {
   /** Like `walk`, but visits only the search matches. */
   readonly hitWalk: FilteredLogView['walk'];
+  readonly unfoldedWalk: FilteredLogView['walk'];
 };
 
 /** Translates between buffer positions and the line IDs that the UI state holds. */
-function createLogLayout(buffer: LogBuffer, { walk, hitWalk, nearestPosition }: LogWalks): FilteredLogView['layout'] {
+function createLogLayout(buffer: LogBuffer, walks: LogWalks): FilteredLogView['layout'] {
+  const { walk, unfoldedWalk, hitWalk, nearestPosition } = walks;
   const idAt = (position: number): LogLineId | null => (position < 0 ? null : buffer.idOf(buffer.slotAt(position)));
   const newest = (): number => walk(buffer.size, -1)();
   const oldest = (): number => walk(-1, 1)();
@@ -171,7 +184,7 @@ function createLogLayout(buffer: LogBuffer, { walk, hitWalk, nearestPosition }: 
     slots() {
       const slots = new Int32Array(buffer.size);
       let length = 0;
-      const next = walk(-1, 1);
+      const next = unfoldedWalk(-1, 1);
       for (let position = next(); position >= 0; position = next()) slots[length++] = buffer.slotAt(position);
       return slots.subarray(0, length);
     },

@@ -14,6 +14,8 @@ export type LogPainterOptions = {
   readonly shift: number;
   readonly pattern: string | null;
   readonly mask: (line: string) => string;
+  /** Returns how many equal lines a line stands for. Absent if none are folded. */
+  readonly countRepeats?: ((slot: number) => number) | undefined;
 };
 
 /** Renders log lines, given by their slots in the buffer, as styled rows. Unchanged lines are cached between frames. */
@@ -37,6 +39,14 @@ type CachedLine = {
 /** The cache holds only a few pages, because lines that have scrolled past are rarely shown again. */
 const maxCachedLines = 400;
 
+function withCount(shown: LogDisplayText, count: number): LogDisplayText {
+  if (count === 1) return shown;
+
+  const prefix = `×${count} `;
+  const runs = shown.runs.map((run) => ({ ...run, from: run.from + prefix.length, to: run.to + prefix.length }));
+  return { ...shown, text: prefix + shown.text, runs: [{ from: 0, to: prefix.length, style: 'faint' }, ...runs] };
+}
+
 export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: LogPainterOptions): LogPainter {
   const { display, theme, columns, rows: maxRows, shift, pattern } = options;
   const lines = new Map<number, CachedLine>();
@@ -46,13 +56,14 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
     const cached = lines.get(slot);
     if (cached?.seq === seq) return cached;
 
-    const shown = decodeLogDisplayText(
+    const text = decodeLogDisplayText(
       buffer,
       slot,
       display,
       display.wrap ? columns * maxRows : columns + shift,
       options.mask,
     );
+    const shown = withCount(text, options.countRepeats?.(slot) ?? 1);
     const rows = display.wrap ? layOutWrappedRows(shown, columns, maxRows) : [layOutScrolledRow(shown, columns, shift)];
     const line: CachedLine = { seq, shown, rows, painted: null };
     // A Map keeps its insertion order, so deleting first makes this the newest entry.

@@ -1,5 +1,6 @@
 /** The texts around a log's lines: its title, its status line, and the explanation of an empty page. */
 import { formatCount, formatList, plural } from '../../base/format.ts';
+import { isHidingSearch } from '../../logs/finder/finder-jobs.ts';
 import { isLogSourceSelected, logSourceName } from '../../logs/source-names.ts';
 import { type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
@@ -107,6 +108,8 @@ function searchSpans(layer: LogLayer, display: LogDisplayOptions, { finder }: Lo
   if (search.error !== null)
     return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.error)}`, 'strong')]];
 
+  if (isHidingSearch(layer.filter)) return [[pattern, span(` hides ${plural(search.tested - search.hits, 'line')}`)]];
+
   const hits = ` ${formatCount(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
   const parts: Spans[] = [[pattern, span(search.caughtUp ? hits : `${hits} so far`)]];
   if (layer.onlyMatches)
@@ -161,30 +164,36 @@ export function logStreamError(layer: LogLayer, { follower }: LogPipeline): stri
   return chosen.length > 0 && chosen.every(({ state }) => state === 'lost') ? follower.error : null;
 }
 
+function describeFilters(layer: LogLayer, { buffer, finder }: LogPipeline): readonly string[] {
+  const search = finder.state;
+  const isHiding = isHidingSearch(layer.filter);
+  const isSearching = (layer.onlyMatches || isHiding) && search !== null && search.error === null && !search.caughtUp;
+  if (isSearching) return ['searching …'];
+
+  const { services, levels, onlyMatches } = layer;
+
+  // The choice of services is named as the cause only if no other filter is active.
+  const describeServiceFilter = (names: readonly string[]) =>
+    onlyMatches || isHiding || levels !== null
+      ? `showing ${sanitizeText(formatList(names))}`
+      : noLinesReason(names, buffer.counts.lost > 0);
+
+  return [
+    buffer.size === 1 ? 'the filters hide the only line' : `the filters hide all ${formatCount(buffer.size)} lines`,
+    ...(isHiding ? [`hiding matches of /${sanitizeText(layer.filter.slice(1))}; press Esc to show all`] : []),
+    ...(onlyMatches && !isHiding
+      ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`]
+      : []),
+    ...(levels === null ? [] : [`showing ${levelsText(levels)}; press L to choose levels`]),
+    ...(services === null ? [] : [`${describeServiceFilter(services)}; press s to choose services`]),
+  ];
+}
+
 /** Returns the messages for an empty page: why no line is shown and how to see some. */
 export function emptyLogMessages(layer: LogLayer, logs: LogPipeline): readonly string[] {
-  const { buffer, follower, finder } = logs;
+  const { buffer, follower } = logs;
   const chosen = selectSources(layer.services, follower.sources);
-  if (buffer.size > 0) {
-    const search = finder.state;
-    const isSearching = layer.onlyMatches && search !== null && search.error === null && !search.caughtUp;
-    if (isSearching) return ['searching …'];
-
-    const { services, levels, onlyMatches } = layer;
-
-    // The choice of services is named as the cause only if no other filter is active.
-    const describeServiceFilter = (names: readonly string[]) =>
-      onlyMatches || levels !== null
-        ? `showing ${sanitizeText(formatList(names))}`
-        : noLinesReason(names, buffer.counts.lost > 0);
-
-    return [
-      buffer.size === 1 ? 'the filters hide the only line' : `the filters hide all ${formatCount(buffer.size)} lines`,
-      ...(onlyMatches ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`] : []),
-      ...(levels === null ? [] : [`showing ${levelsText(levels)}; press L to choose levels`]),
-      ...(services === null ? [] : [`${describeServiceFilter(services)}; press s to choose services`]),
-    ];
-  }
+  if (buffer.size > 0) return describeFilters(layer, logs);
   if (follower.error !== null) return ['cannot read the logs'];
   if (chosen.length === 0) return [follower.isListed ? 'no containers to read logs from' : 'loading …'];
   if (chosen.every(({ state }) => state === 'waiting')) {

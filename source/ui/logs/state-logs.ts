@@ -1,5 +1,6 @@
 /** The pure state changes of the full-screen log and its menus. Side effects are in log-effects.ts. */
 import type { KeyIntent, LogIntent } from '../../keys/types.ts';
+import { isHidingSearch } from '../../logs/finder/finder-jobs.ts';
 import { type LogLineId, logLevels } from '../../logs/types.ts';
 import { clampIndex, closeTopLayer, replaceTopLayer, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
 import type { LogDialogLayer, LogDisplayOptions, LogFilterMenuLayer, LogLayer, LogLayout } from './log-types.ts';
@@ -75,7 +76,7 @@ export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
   switch (intent.ui) {
     case 'log-hit':
     case 'log-only':
-      return log.filter !== '';
+      return log.filter !== '' && !isHidingSearch(log.filter);
     case 'log-context':
       return log.onlyMatches;
     case 'log-shift':
@@ -229,7 +230,7 @@ function describeMissingMatch(cursor: LogLineId | null, by: 1 | -1, layout: LogL
 
 /** Moves the cursor to a match of the new search, preferring one that is on screen. Does nothing in follow mode. */
 export function applyLogSearch(state: UiState, { cursor, filter }: LogLayer, layout: LogLayout | null): UiState {
-  if (layout === null || cursor === null || filter === '') return state;
+  if (layout === null || cursor === null || filter === '' || isHidingSearch(filter)) return state;
   const older = layout.nextMatch(cursor, -1);
   const newer = layout.nextMatch(cursor, 1);
   const isVisible = (line: LogLineId | null) => line !== null && layout.ids.some((id) => isSameLogLine(id, line));

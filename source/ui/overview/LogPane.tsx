@@ -13,6 +13,7 @@ import { useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
 import type { UiState } from '../layers.ts';
 import { levelLetters } from '../logs/level-letters.ts';
+import { isClusterMember } from './containers.ts';
 import { type FoldedLine, readFoldedLines } from './folded-log.ts';
 
 export type LogPaneProps = {
@@ -41,11 +42,13 @@ export function LogPane(props: LogPaneProps) {
     span(formatRepeats(repeats), 'faint'),
     span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
   ]);
-  if (rows.length === 0) rows.push([span('no log lines yet', 'faint')]);
+  const hidesRoutine = listQuietContainers(props).length > 0;
+  if (rows.length === 0) rows.push([span(hidesRoutine ? 'nothing to report' : 'no log lines yet', 'faint')]);
 
   const title = buildTitle(container === null ? null : (names[0] ?? container), excerpt, view);
-  const corner = container !== null && state.pane === 'containers' ? [span('Esc all services', 'faint')] : [];
-  return <Frame title={title} corner={corner} edge="faint" rows={rows} />;
+  const hint = container !== null && state.pane === 'containers' ? 'Esc all services' : null;
+  const corner = hidesRoutine ? "without the members' routine lines" : hint;
+  return <Frame title={title} corner={corner === null ? [] : [span(corner, 'faint')]} edge="faint" rows={rows} />;
 }
 
 const formatRepeats = ({ count, isLowerBound }: Omit<FoldedLine, 'line'>): string =>
@@ -54,6 +57,12 @@ const formatRepeats = ({ count, isLowerBound }: Omit<FoldedLine, 'line'>): strin
 function listShownContainers({ container, view }: LogPaneProps): readonly Container[] {
   const all = view === null ? [] : listAllContainers(view.snapshot);
   return all.filter(({ name }) => container === null || name === container);
+}
+
+/** A cluster's members log their heartbeats all day. They are shown in full only if one of them is selected. */
+function listQuietContainers({ container, view }: LogPaneProps): readonly string[] {
+  if (container !== null || view === null) return [];
+  return view.report.containers.filter((row) => isClusterMember(row, view.report)).map(({ name }) => name);
 }
 
 type FoldedExcerpt = Omit<LogExcerpt, 'lines'> & { readonly lines: readonly FoldedLine[] };
@@ -70,7 +79,7 @@ function readExcerpt(props: LogPaneProps, count: number): FoldedExcerpt {
   const names = listShownContainers(props).map(({ name }) => name);
   const readUntil = (until: number): FoldedExcerpt => ({
     ...logFeed.read(container, 0, until), // no lines, only the notes for the title
-    lines: readFoldedLines(logFeed, names, count, until),
+    lines: readFoldedLines(logFeed, names, count, until, listQuietContainers(props)),
   });
   if (!state.isPaused) return readUntil(state.past ?? Infinity);
 

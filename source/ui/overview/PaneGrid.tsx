@@ -1,8 +1,18 @@
 import { Box } from 'ink';
-import { Children, createContext, isValidElement, memo, type PropsWithChildren, type ReactNode, use } from 'react';
+import {
+  Children,
+  createContext,
+  Fragment,
+  isValidElement,
+  memo,
+  type PropsWithChildren,
+  type ReactNode,
+  use,
+} from 'react';
 import type { PaneId } from '../../systems/contract/pane.ts';
-import { Area } from '../components/Area.tsx';
+import { Area, ThemeContext } from '../components/Area.tsx';
 import { Boundary } from '../components/Boundary.tsx';
+import { Rows } from '../components/Rows.tsx';
 import { UndrawnPane } from '../frame/Failures.tsx';
 import type { LayoutBand } from './layout.ts';
 
@@ -24,18 +34,30 @@ export function PaneGrid({ bands, children }: PropsWithChildren<GridProps>) {
   );
 }
 
+function Divider({ lines }: { readonly lines: number }) {
+  const line = use(ThemeContext).paint.faint('│');
+  return (
+    <Area columns={1} lines={lines}>
+      <Rows lines={Array.from({ length: lines }, () => line)} />
+    </Area>
+  );
+}
+
 /** The boxes render only when the layout changes. */
 const Bands = memo(({ bands }: GridProps) =>
-  bands.map(({ columns }) => (
+  bands.map(({ columns, hasDivider }) => (
     <Box key={columns[0]?.slots[0]?.pane} flexShrink={0}>
-      {columns.map(({ width, slots }) => (
-        <Box key={slots[0]?.pane} flexDirection="column">
-          {slots.map(({ pane, lines }) => (
-            <Area key={pane} columns={width} lines={lines}>
-              <Slot id={pane} />
-            </Area>
-          ))}
-        </Box>
+      {columns.map(({ width, slots }, index) => (
+        <Fragment key={slots[0]?.pane}>
+          {hasDivider && index > 0 && <Divider lines={slots.reduce((sum, { lines }) => sum + lines, 0)} />}
+          <Box flexDirection="column">
+            {slots.map(({ pane, lines }) => (
+              <Area key={pane} columns={width} lines={lines}>
+                <Slot id={pane} />
+              </Area>
+            ))}
+          </Box>
+        </Fragment>
       ))}
     </Box>
   )),

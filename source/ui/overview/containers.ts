@@ -51,13 +51,26 @@ export const containersPane: Pane = {
         sort,
       });
 
+    const facts = listFacts(report, all, all.length - kept.length);
+
+    function compact() {
+      const ranked = sort === undefined ? rows.toSorted((a, b) => rank(a) - rank(b)) : rows;
+      const own = ranked.filter((row) => rank(row) !== ranks.clusterMember || containerKeyOf(row) === selected);
+      // Someone who zooms, filters or sorts is looking at the containers. An empty pane would have nothing to select.
+      const wantsAll = options.isZoomed || rows !== kept || sort !== undefined;
+      if (wantsAll || own.length === 0 || own.length === rows.length) return { facts, sections: [table(ranked)] };
+
+      const elsewhere = span(`${rows.length - own.length} in other panes`, 'faint');
+      return { facts: [...facts, elsewhere], sections: [table(own)] };
+    }
+
     const level = all.some(({ isFailing }) => isFailing) ? 'degraded' : 'ok';
     return {
       level: report.engine.state === 'connected' ? level : 'unknown',
-      facts: listFacts(report, all, all.length - kept.length),
+      facts,
       essentialRows: kept.filter((row) => rank(row) <= ranks.server).length,
       sections: [table(rows)],
-      compactSections: () => [table(sort === undefined ? rows.toSorted((a, b) => rank(a) - rank(b)) : rows)],
+      compact,
       emptyMessage: all.length > 0 ? 'no container matches' : noContainersText(view, options),
     };
   },
@@ -94,17 +107,20 @@ const matchText = (row: Row): string =>
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
 /**
- * The order of the rows if not all fit. `published` is an application with a published port. A cluster's members come
- * late, because the cluster's own pane shows them too.
+ * The order of the rows if not all fit. `published` is an application with a published port. A cluster's members are
+ * then left to the cluster's own pane.
  */
 const ranks = { failing: 0, withErrors: 1, published: 2, application: 3, server: 4, clusterMember: 5, inactive: 6 };
+
+export const isClusterMember = ({ role }: Pick<ContainerRow, 'role'>, report: Report): boolean =>
+  role !== null && role !== 'backend' && (report[role]?.members.length ?? 0) > 1;
 
 function rankRow(row: Row, report: Report): number {
   if (row.isFailing) return ranks.failing;
   if (row.errorCount > 0) return ranks.withErrors;
   if (row.isNotStarted || isFinishedJob(row)) return ranks.inactive;
   if (row.role === null || row.role === 'backend') return row.ports ? ranks.published : ranks.application;
-  return (report[row.role]?.members.length ?? 0) > 1 ? ranks.clusterMember : ranks.server;
+  return isClusterMember(row, report) ? ranks.clusterMember : ranks.server;
 }
 
 /**

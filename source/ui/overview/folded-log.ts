@@ -13,31 +13,42 @@ export type FoldedLine = {
 /** How far back a service's repeats are counted. This bounds the work of a frame. */
 const maxCountedLines = 100;
 
-/** Returns the last `count` folded lines of these containers up to a time, oldest first. */
+/** A line without a level may be part of a stack trace. */
+const isRoutine = ({ line: { level } }: FoldedLine): boolean => level === 'info' || level === 'debug';
+
+/**
+ * Returns the last `count` folded lines of these containers up to a time, oldest first. Of the `quiet` containers, the
+ * routine lines are left out.
+ */
 export function readFoldedLines(
   feed: Pick<LogFeed, 'read'>,
   containers: readonly string[],
   count: number,
   until: number,
+  quiet: readonly string[] = [],
 ): readonly FoldedLine[] {
   const read = (container: string, limit: number) => feed.read(container, limit, until).lines;
 
-  function foldLog(container: string): readonly FoldedLine[] {
-    // One more line shows whether the first one is a repeat.
-    const folded = foldRepeats(read(container, count + 1), false);
-    if (folded.every((entry) => entry.count === 1)) return folded;
-
+  function foldAllCounted(container: string): readonly FoldedLine[] {
     const limit = Math.max(maxCountedLines, count);
     const lines = read(container, limit);
     return foldRepeats(lines, lines.length === limit);
   }
 
+  function foldLog(container: string): readonly FoldedLine[] {
+    // One more line shows whether the first one is a repeat.
+    const folded = foldRepeats(read(container, count + 1), false);
+    return folded.every((entry) => entry.count === 1) ? folded : foldAllCounted(container);
+  }
+
   // Each log that has a line takes at least one row, so only the most recent logs can be shown.
   return containers
+    .filter((container) => !quiet.includes(container))
     .map((container) => ({ container, lastAt: read(container, 1)[0]?.at ?? 0 }))
     .sort((a, b) => a.lastAt - b.lastAt)
     .slice(-count)
     .flatMap(({ container }) => foldLog(container))
+    .concat(quiet.flatMap(foldAllCounted).filter((entry) => !isRoutine(entry)))
     .sort((a, b) => a.line.at - b.line.at)
     .slice(-count);
 }

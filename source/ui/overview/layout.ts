@@ -13,6 +13,8 @@ export type PaneSlot = { readonly pane: PaneId; readonly lines: number; readonly
 /** A horizontal band of the screen, made of columns of stacked panes. */
 export type LayoutBand = {
   readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[];
+  /** Panes without borders are kept apart by a vertical line, which is one character wide. */
+  readonly hasDivider?: boolean;
 };
 
 export type PaneLayout = {
@@ -117,7 +119,7 @@ function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly 
     log.map(upTo(hasClusters ? logLines.short : logLines.useful)),
     troubled.filter(({ kind }) => kind !== 'cluster').map(upTo(shortTableLines)),
     log.length === 0 ? [...servers.map(whole), ...others.map(upTo(2))] : log.map(upTo(logLines.useful)),
-    [...services, ...clusters].map(upTo(lines)),
+    (hasClusters ? clusters : services).map(upTo(lines)),
     others.filter(({ pane }) => pane !== 'statements').map(summary),
     log.map(upTo(Math.max(halfScreen, logLines.comfortable))),
 
@@ -189,11 +191,12 @@ class Room {
     const bands: LayoutBand[] = [];
     for (const band of this.#bands) {
       const used = band.filter(({ panes }) => this.#heightOf(panes) > 0);
-      const columns = used.map(({ width, panes }) => ({
-        width: used.length === 1 ? sum(band.map((column) => column.width)) : width,
+      const hasDivider = used.length > 1 && this.#frameLines === 1;
+      const columns = used.map(({ width, panes }, index) => ({
+        width: used.length === 1 ? sum(band.map((column) => column.width)) : width - (hasDivider ? index : 0),
         slots: this.#toSlots(panes, this.#heightOfBand(band)),
       }));
-      if (columns.length > 0) bands.push({ columns });
+      if (columns.length > 0) bands.push({ columns, hasDivider });
     }
     return bands;
   }

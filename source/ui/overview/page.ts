@@ -150,6 +150,7 @@ export function buildPaneContent(
     filter: createTextFilter(state.filters[pane.id] ?? ''),
     sort: state.sorts[pane.id],
     showStopped: state.showStopped,
+    isZoomed: state.zoomed,
     selected: state.selected[pane.id],
     errors,
     findHost: model.services?.findHost,

@@ -2,10 +2,8 @@
 import { isApplication } from '../../base/topology.ts';
 import { isOptionalPane, systemPanes, timelinePaneNumber } from '../../keys/panes.ts';
 import type { KeyBinding } from '../../keys/types.ts';
-import type { Report } from '../../model/report.ts';
 import type { StackView } from '../../model/view.ts';
-import { membersIn } from '../../stack/clusters.ts';
-import { systemNames } from '../../systems/by-system.ts';
+import { hasDatabase, isSmallStack } from '../../stack/clusters.ts';
 import type { Pane, PaneId } from '../../systems/contract/pane.ts';
 import { containersPane } from './containers.ts';
 import { timelinePane } from './timeline.ts';
@@ -16,16 +14,6 @@ export type OverviewPane = Pane & { readonly id: PaneId; readonly label: string 
 /** Whether a pane shows what the clients do, rather than the state of members. */
 export const isActivityPane = (pane: PaneId): boolean =>
   pane === 'clients' || pane === 'statements' || pane === 'errors';
-
-const hasDatabase = ({ postgres, patroni, redis }: Report): boolean => (postgres ?? patroni ?? redis) != null;
-
-const maxSmallStackMembers = 4;
-
-/** Whether the activity panes fit on the first page: the stack has few members, and no etcd, Patroni or Sentinel. */
-export function isSmallStack(report: Report): boolean {
-  if (!hasDatabase(report) || (report.etcd ?? report.patroni ?? report.sentinel) != null) return false;
-  return systemNames.reduce((sum, system) => sum + membersIn(report, system).length, 0) <= maxSmallStackMembers;
-}
 
 const timeline: OverviewPane = { ...timelinePane, id: 'timeline', label: String(timelinePaneNumber) };
 
@@ -68,6 +56,7 @@ export function panesInStack(view: StackView | null, focused: PaneId): Pages {
   const members = memberPanes.filter((pane) =>
     view === null ? !isOptionalPane({ number: Number(pane.label) }) : pane.present(view.report),
   );
+  // The activity panes of a small stack fit on the first page.
   if (view !== null && isSmallStack(view.report)) {
     const activity = view.report.containers.length > 0 ? activityPanesBelowLog : activityPanes;
     return { shown: [...members, ...activity, timeline], other: [] };

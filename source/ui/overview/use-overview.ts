@@ -53,7 +53,7 @@ export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean
 /** Builds the panes' contents. They are memoized, so that a key press in a dialog does not render the tables again. */
 function usePage(model: ScreenModel, isShown: boolean): Page | null {
   const { view, now, sessions, activityContents } = model;
-  const { pane, filters, sorts, selected, showStopped, past } = model.state;
+  const { pane, filters, sorts, selected, showStopped, zoomed, past } = model.state;
   const errors = isShown ? (containError('draw the errors pane', () => listErrors(model)) ?? []) : [];
   const errorCounts = errors.map(({ key, count }) => `${key} ${count}`).join();
   const isStarting = model.start != null;
@@ -74,6 +74,7 @@ function usePage(model: ScreenModel, isShown: boolean): Page | null {
       sorts,
       selected,
       showStopped,
+      zoomed,
       past,
       isStarting,
     ],
@@ -125,8 +126,8 @@ function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
 
 /** Uses the pane's compact form, with its most important rows first, if not all rows fit. */
 function fitContent(content: PaneContent | null, lines: number): PaneContent | null {
-  if (content?.compactSections === undefined || countTableLines(content.sections) <= lines) return content;
-  return { ...content, sections: content.compactSections() };
+  if (content?.compact === undefined || countTableLines(content.sections) <= lines) return content;
+  return { ...content, ...content.compact() };
 }
 
 /** Returns the focused pane's row keys, its distinct sortable columns, and the rows that a page key moves by. */

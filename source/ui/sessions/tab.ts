@@ -94,5 +94,5 @@ export const numberColumn = <Row>(
   });
 
 const memberLabel = ({ member, isLeader }: MemberRowFields): string => `${member}${isLeader ? ' ★' : ''}`;
-export const memberColumn = contentWidthColumn('MEMBER', 5, 16, memberLabel);
+export const memberColumn = contentWidthColumn('SERVER', 5, 16, memberLabel);
 export const clientColumn = contentWidthColumn<ClientRowFields>('CLIENT', 7, 24, ({ client }) => client);

@@ -132,6 +132,12 @@ test('--context adds the lines of the same service around each match', async () 
   expect(lower.text.out).toBe('web    | ERROR: it failed\nweb    |     at line 3\nweb    | INFO: still running\n');
 });
 
+test('--exclude hides lines, also from the context of a match', async () => {
+  const { code, text } = run(engineWith(two).connect, { grep: 'at line', exclude: '^info', context: 1 });
+  expect(await code).toBe(0);
+  expect(text.out).toBe('web    | ERROR: it failed\nweb    |     at line 3\n');
+});
+
 test('--json prints one object per line, with the parsed message and fields', async () => {
   const { code, text } = run(engineWith({ web: [[5, '{"level":"warn","msg":"slow","ms":12}', 'err']] }).connect, {
     json: true,

@@ -64,11 +64,16 @@ test('of a flood without repeats, hardly more lines are read than are shown', ()
   expect(Math.max(...spy.mock.calls.map(([, count]) => count))).toBe(8);
 });
 
-test('the pane shows the count before the text', async () => {
+test("the pane leaves out the members' routine lines, unless one is selected, and shows counts before the text", async () => {
   const { feed, write, writeHeartbeats } = openLogs();
   write('backend', 'listening');
+  write('patroni2', '2026-01-15 00:00:00 WARNING: Loop time exceeded');
   writeHeartbeats(12);
   const services = { openLogFeed: async () => feed, describe: async () => [], findHost: () => null };
   const screen = await openScreen({ view, services });
-  await screen.until(/backend +listening.*\n.*patroni1 +×12 no action/);
+  const all = await screen.until(/without the members' routine lines.*\n.*listening.*\n.*patroni2 +W Loop time/);
+  expect(all).not.toContain('no action');
+
+  screen.type('3');
+  expect(await screen.until(/patroni1 +×12 no action/)).not.toContain('routine');
 });

@@ -109,7 +109,8 @@ test('any panes fill any screen exactly, and the focused one is open', async () 
         ]);
         expect(heights).toHaveLength(bands.length);
         expect(sum(heights)).toBe(options.lines);
-        for (const band of bands) expect(sum(band.columns.map(({ width }) => width))).toBe(columns);
+        for (const band of bands)
+          expect(sum(band.columns.map(({ width }) => width)) + (band.hasDivider ? 1 : 0)).toBe(columns);
         expect(open).toContain(focused);
       },
     ),

@@ -99,7 +99,8 @@ test('before the first poll, no title claims that a quorum or a leader is missin
   const snapshot = withoutPolls(change(h.withContainerFields('etcd1', { state: 'paused' })));
   expect(listFacts('etcd', snapshot)).toEqual(['quorum unknown', 'leader unknown']);
   expect(listFacts('patroni', snapshot)[0]).toBe('leader unknown');
-  expect(listFacts('redis', snapshot)).toEqual(['master unknown', 'agreement unknown']);
+  const summary = buildPane('redis', snapshot).summaryFacts?.map(({ text }) => text);
+  expect(summary).toEqual(['master unknown', 'Sentinel agreement unknown']);
 });
 
 test('a quorum that two stopped members rule out is lost, even before the first poll', () => {

@@ -59,8 +59,8 @@ test('shows that the engine connection is lost and how old the data is', async (
   expect(screen.text()).toMatch(/backend +running +as of 8 s ago +│/);
   expect(screen.text()).toMatch(/redis2 .*6 s/);
   // Members still respond on their published ports, so their values are dimmed like the rest but not hidden.
-  expect(screen.text()).toMatch(/etcd2 ★ +leader .*18 204/);
-  expect(screen.raw()).toMatch(/\u001b\[2metcd2 ★[^\u001b]* 18 204/);
+  expect(screen.text()).toMatch(/etcd2 ★ +leader .*2\.1M/);
+  expect(screen.raw()).toMatch(/\u001b\[2metcd2 ★[^\u001b]* 2\.1M/);
   await expect(`${screen.text()}\n`).toMatchFileSnapshot('engine-lost-120x40.txt');
 });
 

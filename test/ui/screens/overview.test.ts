@@ -38,10 +38,37 @@ for (const [columns, rows] of [
 test.each([
   [200, 'etcd can lose 1  pg can lose 1  redis can lose 2  sentinel can lose 1'],
   [80, 'can lose: etcd 1  pg 1  redis 2  sentinel 1'],
-  [60, 'can lose: etcd 1 pg 1 redis 2 sentinel 1'],
 ])('at %i columns the header shows the tolerance as "%s", and the time', async (columns, tolerance) => {
   const screen = await openScreen({ size: [columns, 24] });
   expect(screen.text().split('\n')[0]).toMatch(new RegExp(`${tolerance} .*21:04:11`));
+});
+
+test.each([60, 80, 120])('at %i columns the header names the project and its profile', async (columns) => {
+  const view = viewOf(withChanges(healthySnapshot(), stopped('redis3')));
+  const screen = await openScreen({ size: [columns, 24], view });
+  expect(screen.text().split('\n')[0]).toMatch(/DEGRADED +paws · full .*redis (can lose )?1/);
+});
+
+test('at 80×24, each container has one row and nothing scrolls, but a filter and the zoom list the members', async () => {
+  const screen = await openScreen({ size: [80, 24] });
+  const countRows = (text: string, name: string | null) => text.match(new RegExp(`(^|│) ${name} `, 'gm'))?.length;
+  for (const { service } of healthySnapshot().containers)
+    expect(countRows(screen.text(), service), `${service}`).toBe(1);
+  expect(screen.text()).toMatch(/Containers ── 13 running · 12 in other panes ─+\n/);
+
+  screen.type('z');
+  await screen.until(/sentinel3 +running/);
+  screen.type('z/redis2');
+  await screen.until(/redis2 +running.*2 etcd/s);
+});
+
+test('indexes, epochs and round trips are only in the zoomed pane', async () => {
+  const screen = await openScreen({ size: [200, 60] });
+  expect(screen.text()).not.toMatch(/INDEX|EPOCH|RTT/);
+  screen.type('2z');
+  await screen.until(/INDEX +RTT/);
+  screen.type('4');
+  await screen.until(/EPOCH +RTT/);
 });
 
 test('at 60×15, every system gets one line and the focused pane shows its rows', async () => {
@@ -122,7 +149,7 @@ test('with 300 containers, only the visible rows are drawn and sampled', async (
     service: null,
   }));
   const screen = await openScreen({ view: viewOf({ ...base, containers: [...base.containers, ...idle] }) });
-  expect(screen.text()).toMatch(/1–\d+ of 313/);
+  expect(screen.text()).toMatch(/1–\d+ of 301/);
   screen.type('G');
   const text = await screen.until(/idle-299/);
   expect(text).not.toMatch(/idle-100/);
@@ -294,7 +321,7 @@ test('an engine that has never answered is shown with its connection error', asy
 test('the screen is fully redrawn when the terminal shrinks', async () => {
   const screen = await openScreen();
   await screen.resize(80, 24);
-  const text = await screen.until((shown) => shown.includes('1–8 of 13'));
+  const text = await screen.until((shown) => /in other panes ─+\n/.test(shown));
   expect(text.split('\n')).toHaveLength(24);
   expect(text).toMatch(/q quit$/);
 });
