@@ -24,7 +24,7 @@ test.each<[string, Record<string, () => string>]>([
   ['commands', { commands: commandsMarkdown }],
   ['checks', { checks: checksMarkdown }],
   ['codes', { reasons: reasonsMarkdown, 'doctor-codes': doctorCodesMarkdown }],
-  ['support', { versions: versionsMarkdown }],
+  ['methods', { versions: versionsMarkdown }],
   [
     'configuration',
     {

@@ -7,7 +7,7 @@ import { formatTimeSpan } from '../stack/incident-text.ts';
 import { sanitizeText } from '../text/text.ts';
 import type { Alert, AlertNotification } from './alert.ts';
 
-/** The public schema of the webhook body and of the notify command's stdin. See source/manual/alerts.md. */
+/** The public schema of the webhook body and of the notify command's stdin. See source/manual/scripting.md. */
 export type AlertMessage = {
   readonly schema: 1;
   readonly id: string;

@@ -72,7 +72,7 @@ const commonVariables: readonly FlagHelpLine[] = [
   { usage: 'REDISCLI_AUTH', description: 'the password for a Redis address' },
   { usage: 'XDG_CONFIG_HOME', description: 'the location of your settings (default ~/.config)' },
   { usage: 'XDG_STATE_HOME', description: 'the location of journals and history (default ~/.local/state)' },
-  { usage: 'PAWS_…', description: 'see "paws-top help included-stack" and "paws-top help alerts"' },
+  { usage: 'PAWS_…', description: 'see "paws-top help quick-start" and "paws-top help scripting"' },
 ];
 
 /** Returns the help that belongs to no single command. */

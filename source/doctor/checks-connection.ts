@@ -68,7 +68,7 @@ const adviceByKind: Readonly<Partial<Record<ProblemKind, Advice>>> = {
   },
   precondition: {
     text: 'the server does not meet the security settings of the connection',
-    fix: 'Check that this is the right server, and then correct its settings or yours; see paws-top help tls.',
+    fix: 'Check that this is the right server, and then correct its settings or yours; see paws-top help own-stack.',
   },
   garbage: otherProtocol,
   closed: otherProtocol,

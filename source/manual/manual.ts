@@ -16,33 +16,6 @@ export function listTopics(): readonly string[] {
   return [indexTopic, ...pages.map((name) => basename(name, '.md'))];
 }
 
-/** Further topics of `paws-top help`. Each prints a page of another name, or one section of it. */
-const aliases = new Map<string, { readonly page: string; readonly heading?: string }>([
-  ['clients', { page: 'imitated-failovers' }],
-  ['debugging', { page: 'troubleshooting', heading: 'Debug paws-top' }],
-  ['errors', { page: 'failing-apps', heading: 'Errors of clients' }],
-  ['heartbeat', { page: 'methods', heading: 'The heartbeat' }],
-  ['images', { page: 'support', heading: 'Container images' }],
-  ['install', { page: 'quick-start', heading: 'Install' }],
-  ['links', { page: 'failing-apps', heading: 'Links' }],
-  ['log-view', { page: 'screen', heading: 'Logs' }],
-  ['overview', { page: 'screen' }],
-  ['tested', { page: 'support' }],
-  ['timeline', { page: 'screen', heading: 'The timeline' }],
-  ['topology', { page: 'screen', heading: 'Topology' }],
-  ['versions', { page: 'support', heading: 'Versions' }],
-]);
-
-/** Returns the Markdown of a page or an alias, or null for an unknown topic. */
-function readTopic(topic: string): string | null {
-  const alias = aliases.get(topic);
-  if (alias === undefined) return listTopics().includes(topic) ? readPage(topic) : null;
-
-  const page = readPage(alias.page);
-  if (alias.heading === undefined) return page;
-  return page.split(/^(?=## )/m).find((section) => section.startsWith(`## ${alias.heading}\n`)) ?? null;
-}
-
 const readPage = (topic: string): string =>
   readFileSync(new URL(topic === indexTopic ? 'README.md' : `${topic}.md`, manualFolder), 'utf8');
 
@@ -153,9 +126,8 @@ function splitBlocks(markdown: string): readonly Block[] {
 
 /** Returns a page as plain text of the given width, or null for an unknown topic. Code blocks are never wrapped. */
 export function formatTopic(topic: string, width: number): string | null {
-  const markdown = readTopic(topic);
-  if (markdown === null) return null;
-  return splitBlocks(markdown)
+  if (!listTopics().includes(topic)) return null;
+  return splitBlocks(readPage(topic))
     .map((block) => formatBlock(block, width))
     .filter((text) => text !== '')
     .join('\n\n');

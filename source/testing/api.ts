@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" />
 // The type declarations of `paws-top/test`. The build ships this file as it is, so it has no code and no imports.
 
-/** Selects the stack. Without options, it is the project of the current folder; see "Which stack" in `paws-top help discovery`. */
+/** Selects the stack. Without options, it is the project of the current folder; see "Which stack" in `paws-top help own-project`. */
 export type StackOptions = {
   readonly project?: string;
   readonly cluster?: string;

@@ -1,6 +1,6 @@
 /**
  * Drills real client libraries, with their defaults and with the change that reports advise, and writes the table in
- * source/manual/imitated-failovers.md: `npm run bench -- clients [FAULT…]`. The other faults' results are those of earlier runs.
+ * source/manual/drills.md: `npm run bench -- clients [FAULT…]`. The other faults' results are those of earlier runs.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -144,7 +144,7 @@ if (problems.length > 0) {
   process.stderr.write(`The table was not written:\n${problems.map((text) => `  ${text}\n`).join('')}`);
   process.exit(1);
 }
-const page = join(import.meta.dirname, '../../source/manual/imitated-failovers.md');
+const page = join(import.meta.dirname, '../../source/manual/drills.md');
 const generated = /(?<=<!-- clients:start -->\n).*(?=<!-- clients:end -->)/s;
 writeFileSync(
   page,

@@ -28,8 +28,12 @@ test('help prints every page, and no command hides a topic', () => {
   for (const topic of listTopics()) expect(run('help', topic)).toEqual({ text: formatTopic(topic, 100) });
 });
 
-test.each(['nope', '../../README', 'README', 'ci.md', 'constructor'])('help refuses the topic %s', (topic) => {
+test.each(['nope', 'ci.md', 'constructor'])('help refuses the topic %s', (topic) => {
   expect(() => run('help', topic)).toThrow(expect.objectContaining({ code: 'usage.unknown-topic' }));
+});
+
+test.each(['README', '../../README'])('the file %s is not a page', (topic) => {
+  expect(formatTopic(topic, 100)).toBeNull();
 });
 
 test.each([40, 80, 120])('formatting a page at %i columns loses no word and leaves no markup', (width) => {
@@ -59,34 +63,20 @@ test('every example of a project file or a drill file is valid', () => {
   }
 });
 
-test('every released topic still prints a page', () => {
-  const released = `manual alerts app-failover benchmarks checks ci clients codes commands configuration data-safety drills
-    evidence glossary heartbeat images included-stack install key-bindings kubernetes log-view managed-services measuring
-    operations own-stack postgresql prometheus remote-engines security sessions testing timeline tls topology
-    troubleshooting versions virtual-machines debugging discovery errors laptops links methods overview patroni
-    podman-and-swarm quick-start redis rehearsing tested tutorial upgrading`;
-  expect(released.split(/\s+/).filter((topic) => formatTopic(topic, 100) === null)).toEqual([]);
-});
-
-test('a topic that names a section prints it with its subsections, and nothing else of the page', () => {
-  const headings = formatTopic('log-view', 100)?.match(/^.+(?=\n[-=]+$)/gm);
-  expect(headings).toEqual(['Logs', 'Without a screen']);
-});
-
 test.each([
-  ['redis', 'Redis and Valkey'],
-  ['Patroni', 'Patroni'],
+  ['ci', 'Failovers in CI and in your tests'],
+  ['Security', 'Security'],
 ])('help %s prints the page %s', (word, title) => {
   expect(run('help', word)).toEqual({ text: expect.stringMatching(`^${title}\n=+\n`) });
 });
 
 test.each([
-  ['valkey', 'redis'],
-  ['sentinel', 'redis'],
-  ['aurora', 'managed-services'],
-  ['citus', 'patroni'],
-  ['swarm', 'podman-and-swarm'],
-  ['pg_dumpall', 'operations'],
+  ['redis', 'verdicts'],
+  ['tls', 'own-stack'],
+  ['aurora', 'own-stack'],
+  ['kubernetes', 'platforms'],
+  ['swarm', 'platforms'],
+  ['pg_dumpall', 'data-safety'],
 ])('help %s lists the page %s first', (word, topic) => {
   expect(run('help', word)).toEqual({ text: expect.stringContaining(`":\n\n  ${topic} `) });
 });

@@ -54,7 +54,7 @@ test('100 members and 500 drills produce fewer than 2,000 series', () => {
 });
 
 test('the manual documents every metric', () => {
-  const page = readFileSync(new URL('../../source/manual/prometheus.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../source/manual/scripting.md', import.meta.url), 'utf8');
   expect(metricFamiliesAfter().filter(({ name }) => !page.includes(`\`${name}`))).toEqual([]);
 });
 

@@ -23,7 +23,7 @@ async function runOrFail(command: string, args: readonly string[], cwd = folder)
 }
 
 function writeExample(language: string, name: string): void {
-  const page = readFileSync(join(modules, 'paws-top/source/manual/testing.md'), 'utf8');
+  const page = readFileSync(join(modules, 'paws-top/source/manual/ci.md'), 'utf8');
   const [, code = ''] = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'ms').exec(page) ?? [];
   writeFileSync(join(folder, name), code);
 }

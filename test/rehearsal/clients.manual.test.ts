@@ -12,7 +12,7 @@ import { freePort } from '../helpers/programs.ts';
 import { rehearse, type ShopServers, startShopServers } from './shops.ts';
 
 const faults = ['demotion', 'blackhole'] as const;
-const manual = readFileSync(new URL('../../source/manual/imitated-failovers.md', import.meta.url), 'utf8');
+const manual = readFileSync(new URL('../../source/manual/drills.md', import.meta.url), 'utf8');
 const outcomes: Readonly<Record<string, string>> = {
   recovers: 'recovered',
   'not drilled': 'failing', // a demotion of Redis, for a library that needs a change

@@ -13,7 +13,7 @@ const allPages = listPages()
   .join('\n');
 
 /** These come before there is anything to show. */
-const setUpPages = ['install', 'upgrading', 'laptops', 'tutorial'];
+const setUpPages = ['upgrading', 'tutorial'];
 const [taskIndex = ''] = read('README').split('\n## Reference');
 const taskPages = findAll(taskIndex, /\]\(([a-z-]+)\.md/g).filter((topic) => !setUpPages.includes(topic));
 
@@ -37,7 +37,7 @@ test('every picture is shown, and is under 100 kB', () => {
 });
 
 test('help prints the description of a picture in its place', () => {
-  expect(formatTopic('sessions', 80)).toMatch(/=\n\n\[Picture: [^\]]+\]\n\n/);
+  expect(formatTopic('quick-start', 80)).toMatch(/=\n\n\[Picture: [^\]]+\]\n\n/);
 });
 
 test('an excerpt marks what it leaves out, and refuses to show what was not printed', () => {

@@ -2,8 +2,7 @@ import type { SceneSet } from './scene-set.ts';
 import { cluster } from './sets/cluster.ts';
 import { gitea } from './sets/gitea.ts';
 import { included } from './sets/included.ts';
-import { kubernetes, swarm } from './sets/platforms.ts';
-import { processes } from './sets/processes.ts';
+import { kubernetes } from './sets/platforms.ts';
 import { single } from './sets/single.ts';
 import { images, tutorial } from './sets/tutorial.ts';
 
@@ -12,9 +11,7 @@ export const sets: Readonly<Record<string, SceneSet>> = {
   tutorial,
   cluster,
   single,
-  processes,
   included,
   gitea,
-  swarm,
   kubernetes,
 };

@@ -169,6 +169,7 @@ export const filesOutsideGate = [
   'guard/append-only.integration.test.ts',
   'guard/doubts.integration.test.ts',
   'guard/failed-reads.integration.test.ts',
+  'manual/script.e2e.test.ts',
   'monitor/freshness.e2e.test.ts',
   'platform/compose/multi-file-project.integration.test.ts',
   'platform/faulty-engine/included.e2e.test.ts',

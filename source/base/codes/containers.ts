@@ -85,7 +85,7 @@ export const containersCodes = {
     meaning:
       "A service's container runs, but its program has crashed, leaves connections unaccepted, or serves none of its ports.",
     fix: 'Correct the quoted error, and restart the service.',
-    see: 'failing-apps.md#services',
+    see: 'verdicts.md#services',
     kind: 'closed',
     traits: ['acceptable', 'client-failure'],
   },
@@ -251,21 +251,19 @@ export const containersCodes = {
     meaning:
       'A queue in Redis grows while the workers wait for another key, database or server. This is only a note unless the key seems to hold jobs.',
     fix: 'Make a worker read that queue.',
-    see: 'redis.md#queues',
     traits: ['acceptable', 'self-explaining', 'client-failure'],
   },
   'containers.requests-waiting': {
     levels: ['ok', 'unknown'],
     meaning: "An application's requests show no reply while its connections are unused.",
     fix: 'If its requests hang, release each connection, also after an error.',
-    see: 'postgresql.md#a-pool-that-is-never-released',
     traits: ['acceptable', 'client-failure', 'client-doubt'],
   },
   'containers.link-failed': {
     levels: ['degraded'],
     meaning: 'A client fails at a known step of its link to a server or another service.',
     fix: 'Correct the setting that the finding names.',
-    see: 'failing-apps.md#links',
+    see: 'verdicts.md#links',
     kind: 'failing',
     traits: ['self-explaining', 'client-failure'],
   },

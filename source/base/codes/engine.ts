@@ -28,7 +28,7 @@ export const engineCodes = {
     levels: ['unknown'],
     meaning: 'A Kubernetes permission is missing, so something is not checked.',
     fix: 'Bind the role that the text names.',
-    see: 'kubernetes.md#permissions',
+    see: 'platforms.md#permissions',
   },
   'engine.container-not-inspected': {
     levels: ['unknown'],
@@ -51,37 +51,37 @@ export const engineCodes = {
     levels: ['unknown'],
     meaning: 'A project file lists members, but you have not trusted it, so they are not contacted.',
     fix: 'To watch only those members, name the file with --config. Or see what it would contact, and decide: paws-top trust allow',
-    see: 'security.md#project-files',
+    see: 'security.md#what-paws-top-trusts',
   },
   'engine.untrusted-certificate': {
     levels: ['unknown'],
     meaning: 'The server at your address has a certificate that cannot be verified, so it got no login.',
     fix: "Give its CA with `--sslrootcert`, skip the check with `--sslmode require`, or accept it with `paws-top trust allow` if the fingerprint is your server's.",
-    see: 'tls.md#certificates-that-cannot-be-verified',
+    see: 'own-stack.md#tls',
   },
   'engine.inspection-failed': {
     levels: ['unknown'],
     meaning: "The inspection hung or ended with an unexpected error, so only the members' own status is known.",
     fix: 'Try again, and report the error if it recurs.',
-    see: 'evidence.md',
+    see: 'verdicts.md#inspections',
   },
   'engine.assessment-failed': {
     levels: ['unknown'],
     meaning:
       'An internal error keeps paws-top from judging the stack. The tables show the last state that it could judge.',
     fix: 'Report the error with a debug log: paws-top status --debug debug.log',
-    see: 'troubleshooting.md#an-internal-error-is-shown',
+    see: 'troubleshooting.md#report-a-bug',
   },
   'engine.internal-error': {
     levels: ['unknown'],
     meaning: 'An internal error has stopped a task that the verdict depends on. paws-top keeps trying it.',
     fix: 'Report the error with a debug log: paws-top status --debug debug.log',
-    see: 'troubleshooting.md#an-internal-error-is-shown',
+    see: 'troubleshooting.md#report-a-bug',
   },
   'engine.client-probes-off': {
     levels: ['ok'],
     meaning: '`--no-client-probes` or `client-probes: false` is set, so entry points are not checked.',
-    see: 'evidence.md#entry-points',
+    see: 'verdicts.md#entry-points',
   },
   'engine.invalid-config': {
     levels: ['unknown'],
@@ -92,7 +92,7 @@ export const engineCodes = {
     levels: ['unknown'],
     meaning: 'It is unclear which stack you mean.',
     fix: 'Name it with `--project`, or press `C` on the screen.',
-    see: 'discovery.md#which-stack',
+    see: 'own-project.md#which-stack',
   },
   'engine.nothing-to-watch': {
     levels: ['unknown'],

@@ -146,7 +146,7 @@ export const patroniCodes = {
     levels: ['degraded'],
     meaning: 'No member has reached a DCS that paws-top does not monitor for 5 s.',
     fix: 'Check the DCS and the network.',
-    see: 'patroni.md#the-dcs',
+    see: 'verdicts.md#patroni',
     kind: 'uncoordinated',
     traits: ['election'],
   },

@@ -33,7 +33,7 @@ export const pgbouncerCodes = {
     levels: ['ok', 'degraded', 'down'],
     meaning: 'Every connection of a pool has been held without traffic for 8 s or more.',
     fix: 'Make the holders finish, or raise `pool_size`.',
-    see: 'sessions.md#waits',
+    see: 'verdicts.md#limits-and-backlogs',
     traits: ['hinders-clients'],
   },
   'pgbouncer.no-leader-connection': {

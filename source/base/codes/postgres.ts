@@ -36,7 +36,7 @@ export const postgresCodes = {
     levels: ['degraded'],
     meaning: 'Clients are in a lock queue that has stood for 8 s or more.',
     fix: 'Make the blocking client finish its transaction.',
-    see: 'sessions.md#waits',
+    see: 'verdicts.md#limits-and-backlogs',
     traits: ['hinders-clients', 'self-explaining'],
   },
   'postgres.replication-blocked': {
@@ -117,7 +117,6 @@ export const postgresCodes = {
     levels: ['degraded', 'down'],
     meaning: 'A smart shutdown waits for the clients that the text names (down on the primary).',
     fix: 'Make them disconnect.',
-    see: 'postgresql.md#shutdowns',
     kind: 'silent',
     traits: ['full'],
   },

@@ -31,14 +31,14 @@ export const redisCodes = {
     levels: ['degraded', 'down'],
     meaning: 'A node of the included stack waits, because no node is known to have every write.',
     fix: 'Start the other nodes, or choose with `paws-top up --leader NAME`.',
-    see: 'start-order.md#the-included-stacks-start-scripts',
+    see: 'data-safety.md#the-order-of-a-start',
     traits: ['lasting'],
   },
   'redis.split-brain': {
     levels: ['down'],
     meaning: 'Two or more masters that belong together accept writes, and the writes to all but one will be lost.',
     fix: "Send all clients to one master, and save the other's data with `redis-cli --rdb FILE`. If the Sentinels do not demote it within about 10 s, check that they can reach it and log in.",
-    see: 'redis.md#two-masters',
+    see: 'verdicts.md#split-brains',
   },
   'redis.multiple-primaries': {
     levels: ['degraded'],

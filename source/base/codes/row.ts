@@ -9,7 +9,7 @@ export type CodeRow = {
   readonly meaning: string;
   /** What to do, unless the finding brings a fix of its own. It is shown without a precondition, so it must be harmless. */
   readonly fix?: string;
-  /** The page of the manual that says more, such as `evidence.md#limits`. */
+  /** The page of the manual that says more, such as `verdicts.md#limits-and-backlogs`. */
   readonly see?: string;
   readonly kind?: Kind;
   readonly traits?: readonly Trait[];

@@ -87,7 +87,7 @@ export const sentinelCodes = {
     levels: ['ok'],
     meaning: 'Sentinels look up containers by name, which may stall a failover.',
     fix: 'Monitor static addresses.',
-    see: 'redis.md#host-names',
+    see: 'verdicts.md#redis-and-sentinel',
     traits: ['acceptable'],
   },
   'sentinel.name-unresolved': {

@@ -67,7 +67,7 @@ export const sharedCodes = {
     levels: ['degraded', 'down'],
     meaning: 'A new client cannot connect or could not write.',
     fix: "Correct what the server's error names.",
-    see: 'evidence.md#entry-points',
+    see: 'verdicts.md#entry-points',
     kind: 'clients',
     traits: ['hinders-clients', 'login'],
   },
@@ -75,7 +75,7 @@ export const sharedCodes = {
     levels: ['degraded'],
     meaning: 'A resource such as disk space or connections is nearly used up.',
     fix: 'Free some of it or raise the limit.',
-    see: 'evidence.md#limits',
+    see: 'verdicts.md#limits-and-backlogs',
     traits: ['acceptable', 'self-explaining'],
   },
   'SYSTEM.limit-reached': {
@@ -89,7 +89,7 @@ export const sharedCodes = {
     levels: ['degraded', 'down', 'unknown'],
     meaning: "The member's container has lost its network, its static address, or the name that its peers use.",
     fix: 'Connect it again with its declared address and names, as `paws-top up` does.',
-    see: 'discovery.md#a-member-without-its-network',
+    see: 'verdicts.md#tolerance',
     kind: 'disconnected',
     traits: ['out-of-service', 'self-explaining'],
     action: 'stack.up',
@@ -98,7 +98,7 @@ export const sharedCodes = {
     levels: ['ok', 'degraded'],
     meaning: 'The member cannot take over or cannot vote (ok if a deliberate setting is the cause).',
     fix: 'Remove the obstacle before the leader fails.',
-    see: 'evidence.md#whether-a-failover-would-work',
+    see: 'verdicts.md#tolerance',
     kind: 'obstructed',
     traits: ['acceptable', 'normal-at-start', 'obstacle'],
   },
@@ -106,7 +106,7 @@ export const sharedCodes = {
     levels: ['ok'],
     meaning: 'A certificate expires soon, or a self-signed one has expired.',
     fix: 'Renew it and reload the member.',
-    see: 'evidence.md#certificates-and-passwords',
+    see: 'verdicts.md#limits-and-backlogs',
   },
   'SYSTEM.certificate-expired': {
     levels: ['degraded'],
@@ -123,7 +123,7 @@ export const sharedCodes = {
     levels: ['degraded'],
     meaning: 'A setting names a program that is missing or not executable.',
     fix: 'Install it, or correct the setting.',
-    see: 'evidence.md#programs',
+    see: 'verdicts.md#tolerance',
     traits: ['acceptable', 'self-explaining'],
   },
   'SYSTEM.clock-skew': {
@@ -136,7 +136,7 @@ export const sharedCodes = {
     levels: ['degraded'],
     meaning: 'A backlog makes no progress.',
     fix: "Read the member's log, and check what the work waits for.",
-    see: 'evidence.md#backlogs',
+    see: 'verdicts.md#limits-and-backlogs',
     traits: ['acceptable'],
   },
   'SYSTEM.backlog-old': {
@@ -155,7 +155,7 @@ export const sharedCodes = {
     meaning:
       "The member keeps logging an error about replication, failover or persistence, about a client that it drops, or about a limit such as a sequence's maximum.",
     fix: 'Correct what its log reports; `paws-top logs` has all of it.',
-    see: 'evidence.md#recurring-log-lines',
+    see: 'verdicts.md#limits-and-backlogs',
     kind: 'repeated',
     traits: ['acceptable', 'obstacle'],
   },
@@ -168,7 +168,6 @@ export const sharedCodes = {
     levels: ['ok'],
     meaning: 'PostgreSQL has recovered from a crash in the last 10 minutes.',
     fix: 'Read its log for the cause.',
-    see: 'postgresql.md#crashes',
   },
   'SYSTEM.tolerance-unknown': {
     levels: ['ok'],
@@ -195,6 +194,6 @@ export const sharedCodes = {
     also: ['redis.managed'],
     levels: ['ok'],
     meaning: 'A provider runs the server, and its failover cannot be seen.',
-    see: 'managed-services.md',
+    see: 'own-stack.md#managed-services',
   },
 } as const satisfies CodeRows;

@@ -20,7 +20,7 @@ export const breakFault = declareCommand({
   userCommand: 'after --',
   flags: breakFlags,
   details:
-    'FAULT and TARGET are those of a drill file; add the options of a fault as KEY=VALUE. Prints one line once the fault is confirmed. With -- CMD, holds the fault while CMD runs, and exits with its code. Otherwise holds it until the input closes or paws-top is interrupted. Returns when the stack has recovered. See "paws-top help testing".',
+    'FAULT and TARGET are those of a drill file; add the options of a fault as KEY=VALUE. Prints one line once the fault is confirmed. With -- CMD, holds the fault while CMD runs, and exits with its code. Otherwise holds it until the input closes or paws-top is interrupted. Returns when the stack has recovered. See "paws-top help ci".',
   exitCodes: {
     0: 'done',
     1: 'the fault was refused, ended early or was not undone, or the stack did not recover',

@@ -37,7 +37,7 @@ export const exec = declareCommand({
   userCommand: 'after the argument',
   completion: 'service',
   flags: execFlags,
-  details: 'Every word from CMD on belongs to that command. Pipes work. See "paws-top help daily-commands".',
+  details: 'Every word from CMD on belongs to that command. Pipes work. See "paws-top help own-project".',
   exitCodes: programExitCodes,
   examples: ['paws-top exec web npm test', 'paws-top exec -u root web -- sh'],
   check(_, [service], userCommand) {
@@ -70,7 +70,7 @@ export const run = declareCommand({
   flags: runFlags,
   briefFlags: { label: 'As in restart', names: Object.keys(consentFlags) },
   details:
-    'NAME is a service, or else one of the "commands" in .paws-top.yaml, to which CMD is appended. See "paws-top help daily-commands".',
+    'NAME is a service, or else one of the "commands" in .paws-top.yaml, to which CMD is appended. See "paws-top help own-project".',
   exitCodes: programExitCodes,
   examples: ['paws-top run --rm web npm run migrate', 'paws-top run seed'],
   check(_, [name]) {
@@ -127,7 +127,7 @@ const declareClient = (program: string, leader: string, examples: readonly strin
     argsUsage: '[-- ARG…]',
     userCommand: 'after our flags',
     flags: {},
-    details: `It uses the application's database. The arguments of ${program} follow the flags of paws-top, and -- is optional. See "paws-top help daily-commands".`,
+    details: `It uses the application's database. The arguments of ${program} follow the flags of paws-top, and -- is optional. See "paws-top help own-project".`,
     exitCodes: programExitCodes,
     examples,
     check(_, __, userCommand) {

@@ -11,7 +11,8 @@ export type DebugLogFile = {
 type Options = { readonly onError: (message: string) => void; readonly maxBytes?: number };
 
 /** The log's first line. Its start, `signature`, identifies an earlier log, which may be overwritten. */
-const header = 'paws-top debug log. Each line has a time (UTC), a topic and a text; see "paws-top help debugging".\n';
+const header =
+  'paws-top debug log. Each line has a time (UTC), a topic and a text; see "paws-top help troubleshooting".\n';
 const signature = 'paws-top debug log';
 const gapLine = '… lines were removed here, to limit the size of this file …\n';
 

@@ -27,7 +27,7 @@ export const measure = declareCommand({
   flags: measureFlags,
   briefFlags: { label: 'As in drill', names: Object.keys({ ...appFlags, ...workloadFlags }) },
   details:
-    'Writes to the given addresses or the stack while CMD runs, or else until you press Enter. See "paws-top help measuring".',
+    'Writes to the given addresses or the stack while CMD runs, or else until you press Enter. See "paws-top help drills".',
   exitCodes: drillExitCodes,
   examples: [
     'paws-top measure postgres://app@db/shop --expect-failover -- ./fail-over.sh',

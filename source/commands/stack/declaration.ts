@@ -125,7 +125,7 @@ export const snapshot = declareCommand({
   completion: ['list', 'save', 'restore', 'delete'],
   flags: snapshotFlags,
   details:
-    'ACTION is list (the default), save, restore or delete. Without a NAME, save uses the git branch and the time. A restore first saves the present state, so it can be undone. See "paws-top help snapshots".',
+    'ACTION is list (the default), save, restore or delete. Without a NAME, save uses the git branch and the time. A restore first saves the present state, so it can be undone. See "paws-top help data-safety".',
   exitCodes: mutatingExitCodes,
   examples: [
     'paws-top snapshot save before-migration',
@@ -169,7 +169,7 @@ export const restore = declareCommand({
   completion: 'file',
   flags: restoreFlags,
   details:
-    'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and switches to it only at the end, so an interrupted restore changes nothing. Existing roles keep their passwords. The server must run in a container. For one that is known only by its address, see "Without containers" in "paws-top help operations".',
+    'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and switches to it only at the end, so an interrupted restore changes nothing. Existing roles keep their passwords. The server must run in a container. For one that is known only by its address, see "Without containers" in "paws-top help data-safety".',
   exitCodes: mutatingExitCodes,
   examples: ['paws-top restore stack.sql.gz', 'paws-top restore shop.dump --database shop'],
 });

@@ -94,7 +94,7 @@ async function warnIfMetricsUnreachable(context: UpContext, compose: RunCompose,
   const lines = [
     `warning: Prometheus cannot reach paws-top metrics at ${address}:${metricsPort} on this machine: ${reason}`,
     "The panels and rules on paws_top_* have no data. The members' own metrics are not affected.",
-    'For a rootless engine, a remote engine or a firewall, see: paws-top help laptops',
+    'For a rootless engine, a remote engine or a firewall, see: paws-top help quick-start',
   ];
   context.stderr.write(`${lines.join('\n  ')}\n`);
 }

@@ -16,7 +16,7 @@ export const trace = declareCommand({
   completion: 'service',
   flags: traceFlags,
   details:
-    'Leads the connections of SERVICE to PostgreSQL and Redis through a relay, until you press Ctrl+C. It needs no restart and no new settings, but its open connections are closed. Statements are printed without their values. See "paws-top help tracing".',
+    'Leads the connections of SERVICE to PostgreSQL and Redis through a relay, until you press Ctrl+C. It needs no restart and no new settings, but its open connections are closed. Statements are printed without their values. See "paws-top help rehearsing".',
   exitCodes: { 0: 'the output was closed', 1: 'refused, or the client failed', 69: 'no engine', 130: 'interrupted' },
   examples: ['paws-top trace backend', 'paws-top trace web --yes --json'],
 });

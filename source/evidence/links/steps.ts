@@ -224,6 +224,6 @@ function checkWrites({ client, settings }: Attempt, server: Server, { servers }:
   if (leader === undefined || leader === server || settings.servers.length > 1) return null;
 
   const text = `it writes to a read-only replica (${nameSetting(settings, 'host')}); the primary is ${leader.name}`;
-  const fix = `${adviseAddress(client, settings, leader)} For an address that follows a failover, see paws-top help imitated-failovers.`;
+  const fix = `${adviseAddress(client, settings, leader)} For an address that follows a failover, see paws-top help drills.`;
   return { step: 'writes', text, fix };
 }

@@ -154,7 +154,7 @@ export type TrialReadBack = {
 
 export type Trial = TrialSubject & TrialObservation & TrialReadBack & TrialData;
 
-/** The one word that sums up a trial. The tables in manual/rehearsal-results.md define each value. */
+/** The one word that sums up a trial. The tables in manual/rehearsing.md define each value. */
 export type TrialOutcome =
   | Exclude<TrialObservation['health'], 'working'>
   | 'duplicated'

@@ -37,8 +37,7 @@ const stub = (kind: string, name: string): Manifest => ({ apiVersion: 'v1', kind
 /** Holds the stack's passwords, which are generated. */
 const secret = stub('Secret', 'paws');
 const startTimeoutMs = 300_000;
-const supplyHint =
-  'load the images into the cluster, or push them and set PAWS_IMAGE_PREFIX (paws-top help kubernetes)';
+const supplyHint = 'load the images into the cluster, or push them and set PAWS_IMAGE_PREFIX (paws-top help platforms)';
 
 const isShipped = (object: KubernetesObject): boolean => isSelected(object, { matchLabels: shippedLabels });
 const isWorkload = ({ apiVersion }: Manifest): boolean => apiVersion === 'apps/v1';

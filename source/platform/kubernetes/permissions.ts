@@ -54,7 +54,7 @@ export function createPermissions(api: Api, serverVersion: () => string) {
       const missing = await findMissing(needed);
       if (missing.length === 0) return null;
       const { user, namespace } = api.target;
-      return `user "${user.name}" may not ${formatList(missing)} in namespace ${namespace}; bind the role paws-top-drill (paws-top help kubernetes)`;
+      return `user "${user.name}" may not ${formatList(missing)} in namespace ${namespace}; bind the role paws-top-drill (paws-top help platforms)`;
     },
   };
 }

@@ -1,4 +1,4 @@
-/** Decides which stack the user means, for the screen and every command. manual/discovery.md states the rule. */
+/** Decides which stack the user means, for the screen and every command. manual/own-project.md states the rule. */
 
 import { existsSync } from 'node:fs';
 import { debug } from '../../base/debug.ts';

@@ -31,7 +31,7 @@ test('different clients each get their advice', async () => {
 });
 
 test("the advice for client libraries is what the manual's table has verified; if not, run npm run bench -- clients", () => {
-  const page = readFileSync(new URL('../../../source/manual/imitated-failovers.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../source/manual/drills.md', import.meta.url), 'utf8');
   expect(page).toContain(`${formatChanges()}\n\n<!-- clients:end -->`);
 });
 

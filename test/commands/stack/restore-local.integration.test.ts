@@ -120,7 +120,7 @@ test.each(['error', 'manual'])(
     const env = { XDG_STATE_HOME: postgres.folder, DOCKER_HOST: `unix://${inFolder('none.sock')}` };
     const refused = await runCli(['restore', join(folder, 'before.sql.gz'), address], { env });
     expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('needs a container') });
-    const manual = readFileSync(new URL('../../../source/manual/operations.md', import.meta.url), 'utf8');
+    const manual = readFileSync(new URL('../../../source/manual/data-safety.md', import.meta.url), 'utf8');
     const [steps = 'false'] = /psql -X .* &&\n.*/.exec(source === 'error' ? refused.stderr : manual) ?? [];
     const shellEnv = { ADMIN_URL: address, PATH: `${postgresBin}:${process.env.PATH}` };
     const run = (script: string) => execa('sh', ['-c', script], { cwd: folder, env: shellEnv, reject: false });

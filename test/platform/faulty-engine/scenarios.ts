@@ -65,7 +65,7 @@ const refusedDown = defineCommand('down with the only copy in an anonymous volum
 });
 
 const profile = defineCommand('profile', 'profile --add tools --remove admin --yes', {
-  // While both profiles have a container, both stay on (source/manual/project-changes.md).
+  // While both profiles have a container, both stay on (source/manual/own-project.md).
   findHalfwaySettings({ code, before, after }: Run) {
     const hasBoth = ['admin', 'tool'].every((service) => `container NAME-${service}-1` in after.conditions);
     return code !== 0 && hasBoth ? { ...before.settings, 'last-start.json profiles': '["admin","tools"]' } : null;

@@ -132,5 +132,5 @@ test('once the program is installed, up waits for the pods that lacked their ima
 test('the manual builds the sample application before the images, because the Dockerfile copies its bundle', () => {
   const read = (path: string) => readFileSync(join(import.meta.dirname, '../../..', path), 'utf8');
   expect(read('compose/Dockerfile')).toMatch(/^COPY .*backend\/dist/m);
-  expect(read('source/manual/kubernetes.md')).toMatch(/npm run build[^`]*docker build/);
+  expect(read('source/manual/platforms.md')).toMatch(/npm run build[^`]*docker build/);
 });

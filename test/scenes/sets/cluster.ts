@@ -2,7 +2,7 @@
 import { takePicture } from '../pictures.ts';
 import { type Defer, defineSet } from '../scene-set.ts';
 import type { Shell } from '../shell.ts';
-import { excerpt, field, formatConsole, paragraph, passedTable } from '../transcripts.ts';
+import { excerpt, field, formatConsole, passedTable } from '../transcripts.ts';
 import { openTutorialShell } from './tutorial.ts';
 
 const project = 'showroom';
@@ -17,9 +17,6 @@ async function start(defer: Defer): Promise<Shell> {
 }
 
 export const cluster = defineSet(start, {
-  patroni: async ({ run }) =>
-    formatConsole(excerpt(await run('paws-top status --verbose'), paragraph('OK'), paragraph('patroni  ok'))),
-
   operations: (shell) =>
     takePicture(shell, {
       name: 'operations',
@@ -67,15 +64,4 @@ export const cluster = defineSet(start, {
         await watch(3);
       },
     }),
-
-  async prometheus({ run }) {
-    const server = await run('paws-top metrics > metrics.log 2>&1 &');
-    try {
-      await run('timeout 60 sh -c "until curl -s localhost:9464/metrics | grep ^paws_top_writable; do sleep 1; done"');
-      const scrape = await run("curl -s localhost:9464/metrics | grep -E '^paws_top_(verdict|tolerance|writable)'");
-      return formatConsole(server, scrape);
-    } finally {
-      await run('kill $!');
-    }
-  },
 });

@@ -3,7 +3,7 @@ import { reserveAddresses, stackEnvironment } from '../../helpers/addresses.ts';
 import { takePicture } from '../pictures.ts';
 import { assertUnusedProject, type Defer, defineSet } from '../scene-set.ts';
 import { openShell, type Shell } from '../shell.ts';
-import { excerpt, formatConsole, paragraph } from '../transcripts.ts';
+import { formatConsole } from '../transcripts.ts';
 
 const project = 'showcase';
 
@@ -45,9 +45,4 @@ export const included = defineSet(start, {
     }),
 
   'included-stack': async ({ run }) => formatConsole(await run('paws-top status')),
-
-  async redis({ run }) {
-    const status = await run('paws-top status --verbose');
-    return formatConsole(excerpt(status, paragraph('OK'), paragraph('redis  ok'), paragraph('sentinel  ok')));
-  },
 });

@@ -4,11 +4,10 @@ import { join } from 'node:path';
 import type { Stage } from '../../demo/stage.ts';
 import { ensureDebianPackages, freePort } from '../../helpers/programs.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
-import { startSshd } from '../../platform/remote/sshd.ts';
 import { takePicture } from '../pictures.ts';
 import { assertUnusedProject, type Defer, defineSet } from '../scene-set.ts';
 import { openShell, type Shell } from '../shell.ts';
-import { excerpt, field, formatConsole, paragraph, passedTable } from '../transcripts.ts';
+import { excerpt, formatConsole, paragraph } from '../transcripts.ts';
 
 export const project = 'showtime';
 
@@ -25,11 +24,9 @@ export async function startProject(defer: Defer): Promise<Shell> {
   await run(`cp '${join(import.meta.dirname, 'single.yaml')}' compose.yaml && cp orders.fixed.js orders.js`);
   await run(`cp '${join(import.meta.dirname, 'access-log.mjs')}' .`);
   await run(`echo 'project: ${project}' > .paws-top.yaml && npm install`);
-  defer(() => run('docker compose --profile setup --profile jobs down --volumes --rmi local --timeout 0'));
+  defer(() => run('docker compose --profile jobs down --volumes --rmi local --timeout 0'));
   await run('docker compose up --detach --build && paws-top status --wait && eval "$(paws-top env)"');
-  await run(
-    `psql -c "CREATE ROLE deploy LOGIN PASSWORD 'deploy-secret'; CREATE TABLE stock (id, count) AS SELECT 1, 5"`,
-  );
+  await run(`psql -c "CREATE TABLE stock (id, count) AS SELECT 1, 5"`);
   return shell;
 }
 
@@ -66,12 +63,6 @@ export const single = defineSet(startProject, {
     }
   },
 
-  'daily-commands': async ({ run }) =>
-    formatConsole(
-      await run('paws-top exec web printenv DATABASE_URL | cut -d @ -f 2'),
-      await run("paws-top psql -c 'select * from stock'"),
-    ),
-
   snapshots: async ({ run }) =>
     formatConsole(
       excerpt(await run('paws-top snapshot save before-migration --yes'), /^.*saved the snapshot.*/m),
@@ -95,29 +86,6 @@ export const single = defineSet(startProject, {
         await press('Enter', /[1-9]\d* match/);
         await watch(2);
       },
-    }),
-
-  async debugging({ run }) {
-    const status = await run('paws-top status --debug debug.log');
-    return formatConsole(excerpt(status, /^ ?OK/m), await run(`grep -o 'container ${project}.*' debug.log`));
-  },
-
-  async 'remote-engines'({ run }) {
-    const { address, env, stop } = await startSshd();
-    try {
-      const [sshFolder] = env.PATH.split(':');
-      await run(`PATH=${sshFolder}:$PATH`);
-      const status = await run(`paws-top status --host ${address} --project ${project}`);
-      return formatConsole(excerpt(status, paragraph('OK')));
-    } finally {
-      stop();
-    }
-  },
-
-  errors: (shell) =>
-    withServices(shell, 'migrate', async () => {
-      await shell.run(`docker wait ${project}-migrate-1`);
-      return formatConsole(excerpt(await shell.run('paws-top status', 1), paragraph('DEGRADED')));
     }),
 
   overview: (shell) =>
@@ -154,12 +122,6 @@ export const single = defineSet(startProject, {
   async testing({ run }) {
     const request = "curl -s -w 'HTTP %{http_code} after %{time_total} s\\n' -X POST localhost:3220/orders/A1";
     return formatConsole(await run(`paws-top break pause postgres.primary --yes -- \\\n  ${request}`));
-  },
-
-  async clients({ run }) {
-    const url = "'http://localhost:3220/orders/{id}'";
-    const report = await run(`paws-top drill postgres-demote --yes \\\n  --app-write ${url} --app-read ${url}`);
-    return formatConsole(excerpt(report, passedTable, field('app')));
   },
 
   async troubleshooting({ run }) {

@@ -31,12 +31,6 @@ services:
     depends_on:
       db: { condition: service_healthy }
 
-  migrate:
-    <<: *client
-    profiles: [setup]
-    environment:
-      DATABASE_URL: postgres://deploy:deploy-secret@db/shop
-    command: ['psql $$DATABASE_URL -c "CREATE TABLE invoices (id int)"']
   import:
     <<: *client
     profiles: [jobs]

@@ -1,4 +1,4 @@
-/** The versions that the tests in this folder run. The table in source/manual/support.md is generated from them. */
+/** The versions that the tests in this folder run. The table in source/manual/methods.md is generated from them. */
 
 /** A release line, such as `7.2`, and its origin: conda-forge, or a Debian release by its code name. */
 export type Build = { readonly version: string; readonly from: 'conda-forge' | DebianRelease };

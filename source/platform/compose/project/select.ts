@@ -1,5 +1,5 @@
 /**
- * Selects the Compose project and its files, for the screen and every command. manual/discovery.md describes the rule.
+ * Selects the Compose project and its files, for the screen and every command. manual/own-project.md describes the rule.
  * A *start* is the name, folder and files with which a project was brought up. It is read from its containers,
  * or is *remembered* in paws-top's state directory.
  */

@@ -135,7 +135,7 @@ export function hasStarted(name: string, status: ContainerStatus | undefined): b
   const { running, waiting, terminated } = status?.state ?? {};
   const waitingReason = waiting?.reason ?? '';
   if (waitingReason.includes('Image')) {
-    const hint = 'load the image, or set PAWS_HELPER_IMAGE to one with bash and iptables (paws-top help kubernetes)';
+    const hint = 'load the image, or set PAWS_HELPER_IMAGE to one with bash and iptables (paws-top help platforms)';
     throw new StackError('rejected.helper-image', `${name} cannot start: ${waiting?.message}; ${hint}`);
   }
 

@@ -6,7 +6,7 @@ import type { RestoreSettings } from '../../contract/actions/operations.ts';
 import type { ScannedDump } from '../backup/restore-file.ts';
 
 const manualHint =
-  'Do not load the file into a database that has data, which can double its rows. "paws-top help operations" has the steps, under "Without containers".';
+  'Do not load the file into a database that has data, which can double its rows. "paws-top help data-safety" has the steps, under "Without containers".';
 
 /**
  * Returns the commands that replace a database with its own single-database backup, and a general hint for any other
