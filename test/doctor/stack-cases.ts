@@ -192,7 +192,15 @@ export const stackCases: readonly DoctorCase[] = [
     'patroni.ttl-rule',
     'retry_timeout is too long',
     ['bad', null, /ttl .*20 s.*loop_wait 2 s .*retry_timeout 10 s .*22 s$/],
-    (facts) => changePatroniSettings(facts, { retryTimeoutMs: 10_000 }),
+    (facts) => {
+      for (const name of namesIn('patroni'))
+        setFact(facts, dynamicConfig, name, {
+          ttl: 20,
+          loop_wait: 2,
+          retry_timeout: 10,
+          postgresql: { use_pg_rewind: true },
+        });
+    },
   ),
   doctorCase('patroni.async', 'synchronous mode is off', ['warning', null, /1\.0M of WAL .* 20 s/], (facts) =>
     changePatroniSettings(facts, { synchronousMode: 'off' }),

@@ -5,6 +5,7 @@ import type { Finding } from '../../../model/finding.ts';
 import { createFinding, hasCode } from '../../contract/diagnosis/check.ts';
 import { namesOf, type Rule, type RuleInput } from '../../contract/diagnosis/rule.ts';
 import { loadPostgresRules } from '../../postgres/index.ts';
+import { parsePatroniSettings } from '../probes/settings.ts';
 import type { PatroniSettings } from '../types.ts';
 import { dynamicConfig, patronictlError, pendingChanges, usesRewindByFile } from './facts.ts';
 
@@ -22,7 +23,12 @@ export const settingRules: readonly Rule<'patroni'>[] = [
     why: 'If ttl is too short, the leader key can expire while the leader retries an etcd request, causing a needless demotion.',
     fix: 'Raise ttl, or lower retry_timeout, until loop_wait + 2 × retry_timeout ≤ ttl: patronictl edit-config --set ttl=…',
     source: `${docs}/dynamic_configuration.html (loop_wait + 2 * retry_timeout <= ttl)`,
-    find: (input) => listSettings(input).flatMap(checkTtlRule),
+    // The poll has the timings as Patroni corrects them, so it would never show a conflict.
+    find: ({ members, readEach }) =>
+      readEach(dynamicConfig, members)
+        .slice(0, 1)
+        .flatMap(({ value }) => parsePatroniSettings(value) ?? [])
+        .flatMap(checkTtlRule),
   },
   {
     when: 'doctor',
