@@ -32,7 +32,7 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
 
     const { etcd: previous, ...others } = await readPasswords();
     await paws.kubectl(['patch', 'secret', 'paws', '--type', 'merge', '--patch', '{"data":{"etcd":null}}']);
-    expect(await paws.run('up')).toMatchObject({ code: 0 });
+    expect(await paws.run('up --yes-remote')).toMatchObject({ code: 0 });
     expect(await readPasswords()).toEqual({ ...others, etcd: expect.not.stringContaining(previous) });
     await paws.kubectl('rollout restart statefulset etcd');
     await paws.kubectl('rollout status statefulset etcd --timeout 180s');
