@@ -8,10 +8,14 @@ import { listStackPasswords, type Variables } from './variable-secrets.ts';
 
 const mask = '***';
 
+let stackVariables: readonly Variables[] = [];
 let findStackSecrets: (line: string) => readonly Span[] = () => [];
 
 /** Makes every redactor also mask the passwords in `envs`, because one container may print another's password. */
 export function setStackVariables(envs: readonly Variables[]): void {
+  // Most discoveries find the same containers again.
+  if (envs.length === stackVariables.length && envs.every((env, index) => env === stackVariables[index])) return;
+  stackVariables = envs;
   let find: typeof findStackSecrets | undefined;
   findStackSecrets = (line) => {
     find ??= createSecretFinder(listSecretTexts({}, listStackPasswords(envs)));
