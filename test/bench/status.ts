@@ -1,7 +1,7 @@
 /**
- * Measures a glance at the healthy included stack, with 3, 13 and 130 containers: `status` beside the members' own tools,
+ * Measures a glance at the healthy included stack, with 5, 13 and 130 containers: `status` beside the members' own tools,
  * `status` with an open screen beside `docker compose ps`, and the screen's CPU beside another build's.
- * `npm run bench -- status --against OTHER/dist/cli.js [--sizes 3,13,130] [--rounds 7] [--seconds 30]`
+ * `npm run bench -- status --against OTHER/dist/cli.js [--sizes 5,13,130] [--rounds 7] [--seconds 30]`
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -19,7 +19,7 @@ type Command = readonly [string, ...string[]];
 const { values } = parseArgs({
   options: {
     against: { type: 'string' },
-    sizes: { type: 'string', default: '3,13,130' },
+    sizes: { type: 'string', default: '5,13,130' },
     rounds: { type: 'string', default: '7' },
     seconds: { type: 'string', default: '30' },
   },
@@ -28,12 +28,13 @@ const { against } = values;
 const sizes = values.sizes.split(',').map(Number);
 const rounds = Number(values.rounds);
 const seconds = Number(values.seconds);
-const minimalSize = 3;
+/** The containers of the profiles `minimal` and `full`. */
+const minimalSize = 5;
 const fullSize = 13;
 const isPossibleSize = (size: number): boolean => size === minimalSize || size >= fullSize;
 if (against === undefined || !(rounds > 0 && seconds > 0) || !sizes.every(isPossibleSize)) {
   process.stderr.write('bench: --against must name another cli.js, --rounds and --seconds must be greater than 0, ');
-  process.stderr.write('and each of --sizes must be 3, or at least 13\n');
+  process.stderr.write('and each of --sizes must be 5, or at least 13\n');
   process.exit(64);
 }
 
