@@ -364,11 +364,16 @@ function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: 
     const maxCheckMs = unnoticed.maxPartOfOutage * (end - start);
     const prompt = sent.filter(({ at, endedAt }) => endedAt < end && endedAt - at < maxCheckMs);
     const succeeded = prompt.filter(({ failure }) => failure === null).length;
+    // Much of a short outage may be the reconnection of our own client, so one affected check is enough there.
+    const isAffected = sent.some(({ at, endedAt, failure }) => failure !== null || endedAt - at >= maxCheckMs);
+    if (end - start <= outageThresholdMs && isAffected) return false;
     return succeeded >= unnoticed.minChecks && succeeded >= unnoticed.minShare * sent.length;
   }
 
   const { databaseOutages = [], totalOutages = databaseOutages, injectedAt } = times;
-  const outages = totalOutages.filter((outage) => outage.end > injectedAt && lengthOf(outage) > outageThresholdMs);
+  const all = totalOutages.filter((outage) => outage.end > injectedAt);
+  const long = all.filter((outage) => lengthOf(outage) > outageThresholdMs);
+  const outages = long.length > 0 ? long : all.toSorted((a, b) => lengthOf(b) - lengthOf(a)).slice(0, 1);
   if (outages.length === 0 || !outages.every(isUnnoticed)) return {};
 
   const unnoticedOutageMs = Math.round(maxOf(outages.map(lengthOf)));

@@ -107,8 +107,9 @@ function parseUri(text: string, decode: (text: string) => string): ConnectionStr
   const [, jdbc, postgres] = postgresPrefix.exec(text) ?? [];
   const uri = postgres ? text.replace(postgresPrefix, '$2://').replace(questionMarkInPassword, '%3F') : text;
   const [, scheme, userPart, passwordPart, servers = '', path = '', search = ''] = uriPattern.exec(uri) ?? [];
-  // An @ in the path is the end of a password that contains a slash.
-  if (scheme === undefined || (scheme !== 'file' && path.includes('@')))
+  // An @ in the path, or before the query's first =, is the end of a password that contains / or ?.
+  const hasLateAt = path.includes('@') || /^[^=]*@/.test(search);
+  if (scheme === undefined || (scheme !== 'file' && hasLateAt))
     throw invalidAddressError(
       'expected SCHEME://[USER[:PASSWORD]@]HOST[:PORT], with / ? and % percent-encoded in the password',
     );

@@ -49,6 +49,24 @@ test.each<readonly [string, Parameters<typeof drill>[0], string, object]>([
   expect(await drill(fails)).toMatchObject({ verdict, apps: [app] });
 });
 
+test.each<readonly [string, (ms: number) => boolean, string | undefined]>([
+  ['never fails', () => false, 'unaffected'],
+  ['fails once', (ms) => ms === 1_100, undefined],
+])('in an outage of half a second, a check that %s', async (_, fails, unproven) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const injectedAt = performance.now();
+  const probe = startAppProbe({ url: 'http://app/' }, async () =>
+    fails(performance.now() - injectedAt) ? refused : null,
+  );
+  await vi.advanceTimersByTimeAsync(5_000);
+  await Promise.all([endAppChecks([probe], signal), vi.advanceTimersByTimeAsync(10_000)]);
+
+  const outage = { start: injectedAt + 1_050, end: injectedAt + 1_600 };
+  const result = measureAppDowntime(probe, { injectedAt, writableAt: outage.end, databaseOutages: [outage] });
+  expect(result.unproven).toBe(unproven);
+});
+
 test('a Python application that does not recover gets a lower bound, and advice for Python', async () => {
   const report = await drill(() => true);
   const runtime = await findAppRuntime({ url: 'http://app/' }, 'WSGIServer/0.2 CPython/3.12.1');

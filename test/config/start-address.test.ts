@@ -163,7 +163,13 @@ test.each([
   expect(env).toEqual({ PGHOST, PGPASSWORD: 'file', REDIS_URL: 'redis://production' });
 });
 
-test.each(['PORT=80', 'DATABASE_URL="postgres://u:hunter2@a'])('--vars-file rejects %s', async (text) => {
+test.each([
+  'PORT=80',
+  'DATABASE_URL="postgres://u:hunter2@a',
+  'REDIS_URL=redis://b\nset DATABASE_URL=postgres://u:hunter2@a',
+  'REDIS_URL=redis://b\n$env:DATABASE_URL = "postgres://u:hunter2@a"',
+  'DB_HOST=a\nDB_USER=u\nDB_PASSWORD="hunter2',
+])('--vars-file rejects %s', async (text) => {
   const refusal = { code: 'usage.invalid-env-file', message: expect.not.stringContaining('hunter2') };
   await expect(loadEnvFile(write('env', text), {})).rejects.toMatchObject(refusal);
 });
@@ -249,4 +255,8 @@ test('a loopback address that a remote server advertises does not lead to this m
 test.each(['sentinel_username', 'sentinel_password'])('a differing %s is named in the error', (option) => {
   const address = parseConnectionString(`redis+sentinel://ann:hunter2@a/shop?${option}=other`);
   expect(() => translateRedisAddress(address)).toThrow(`${option} is not supported: for separate logins`);
+});
+
+test('a password with a ? is never taken for a port', () => {
+  expect(() => parseConnectionString('redis://app:12?S3cret@cache/0')).toThrow(/percent-encoded in the password/);
 });

@@ -36,7 +36,7 @@ export type WorkloadFlags = FlagValues<typeof workloadFlags>;
 
 export const reportFlags = {
   json,
-  markdown: toggle('print a Markdown table'),
+  markdown: toggle('print the scorecard of a suite as a Markdown table'),
   junit: text('F', 'write the result as JUnit XML', { completion: 'file' }),
   html: text('F', 'write the result as an HTML page', { completion: 'file' }),
 };

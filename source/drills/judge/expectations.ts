@@ -183,7 +183,8 @@ export function describePass(measurement: WriteMeasurement, evidence: DrillEvide
 }
 
 function describeRecovery(measurement: WriteMeasurement, evidence: DrillEvidence): string {
-  if (measurement.kind === 'client') return describeDowntime(measurement);
+  if (measurement.kind === 'client')
+    return describeDowntime(measurement) + (measurement.client.server === 'changed' ? '' : ', no failover seen');
 
   const { expects, predicted, outageMs, phases } = measurement;
   const isOutsidePrediction = isAsPredicted(measurement, evidence) === false;

@@ -71,8 +71,9 @@ function* parseEnvEntries(text: string, env: ComposeVariables): Generator<EnvEnt
     const key = consume(nameAndSeparator);
     if (key === null) {
       const invalidLine = consume(restOfLine)?.[0] ?? '';
-      const firstWord = /^\w*/.exec(invalidLine)?.[0] ?? '';
-      yield { name: firstWord, line: startLine, problem: 'expected NAME=value' };
+      // Windows users write `set NAME=value` or `$env:NAME = value`.
+      const [name = ''] = /\b\w+(?=\s*=)/.exec(invalidLine) ?? /^\w*/.exec(invalidLine) ?? [];
+      yield { name, line: startLine, problem: 'expected NAME=value' };
       continue;
     }
 

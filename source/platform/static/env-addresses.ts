@@ -31,13 +31,16 @@ const findUrlVariables = (env: Env): readonly string[] =>
 
 const isStandardVariable = (name: string): boolean => Object.hasOwn(urlSchemes, name) || /^PG[A-Z_]+$/.test(name);
 
+/** The end of a name such as DB_HOST. An invalid line is skipped only if it cannot hold a part of an address. */
+const addressPart = /(URL|URI|DSN|HOST|PORT|USER|USERNAME|PASS|PASSWORD)$/;
+
 export async function readAddressVariables(path: string, env: Env): Promise<Env> {
   const variables: Record<string, string> = {};
   // The file's own PG variables win, so they must also be the ones that its URLs refer to.
   const others = Object.fromEntries(Object.entries(env).filter(([name]) => !isStandardVariable(name)));
   for (const entry of await readEnvEntries(path, others, '')) {
     if ('value' in entry) variables[entry.name] = entry.value;
-    else if (isStandardVariable(entry.name))
+    else if (isStandardVariable(entry.name) || addressPart.test(entry.name))
       throw new StackError('usage.invalid-env-file', `${path}, line ${entry.line}: ${entry.problem}`);
   }
   return variables;
