@@ -206,7 +206,7 @@ function toVerdictEntry({ check, finding }: Result, { stackState }: DoctorFacts)
     what: check.what,
     level: level === 'down' || conditionOf(code) === 'failover-obstacle' ? 'bad' : (check.severity ?? 'warning'),
     subject: member,
-    text: knownCause ? textWithEvidence({ ...finding, evidence: [knownCause] }) : text,
+    text: knownCause && !cause ? textWithEvidence({ ...finding, evidence: [knownCause] }) : text,
     ...(cause && { cause }),
     how: [`paws-top status: ${code}`, ...evidence, ...listContext([finding])].join('; '),
     why: check.severity === undefined ? describeCode(code).meaning : check.why,

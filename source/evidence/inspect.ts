@@ -26,9 +26,9 @@ import { listClusterLeaders } from './leaders.ts';
 import { LinkInspection } from './links/links.ts';
 import { type DiskSpace, findOnlyVolume, hasRoom, readLocalDiskSpace, runDf, toDiskGauge } from './observe/disk.ts';
 import { describeUnprobedLogins, entryPointReasons, probeEntryPoint } from './observe/entry-points.ts';
+import { observeRefusals } from './observe/listeners.ts';
 import { logWindowMs, type ReadLog } from './observe/log-source.ts';
 import { createReadCache } from './observe/reuse.ts';
-import { findMembersServingOthers } from './observe/serving-others.ts';
 import { createProxyCheck } from './observe/unknown-proxies.ts';
 import { checkPrerequisites } from './prerequisites/prerequisites.ts';
 import { InspectionFacts, type KeptFacts } from './rules/fact-reads.ts';
@@ -118,8 +118,7 @@ class StackInspection {
     if (input.probesClients === false) unchecked.add('the entry points: client probes are off');
 
     const causes = await pendingCauses;
-    // These members refuse paws-top, but have connected clients.
-    const servingOthers = await findMembersServingOthers(context, links);
+    const refusals = await observeRefusals(context, links);
     const at = this.#options.now();
     const recurrences = logs.flatMap((log) => log.recurrences);
     const gauges = systemResults.flatMap((result) => result.gauges);
@@ -148,7 +147,7 @@ class StackInspection {
       ...evidence,
       ...(causes.length > 0 && { causes }),
       ...(links.length > 0 && { links }),
-      ...(servingOthers.length > 0 && { servingOthers }),
+      ...(refusals.length > 0 && { refusals }),
     };
     // The clients' findings and the services are explained too, but are not returned: watch.ts keeps them up to date,
     // and adds them itself.

@@ -166,7 +166,7 @@ function withoutEvidence(state: StackState): StackState {
     evidence?.overdue ||
     evidence?.explanations ||
     evidence?.contexts ||
-    evidence?.servingOthers ||
+    evidence?.refusals ||
     evidence?.causes;
   return { snapshot, report: affectsReport ? assessSnapshot(snapshot) : state.report };
 }

@@ -49,6 +49,12 @@ const snapshotSteps = inOrder(
     addField('quote', ({ text }) => parseQuotes([text])?.[0]),
   ),
   at('evidence.reasons|overdue.*', renameField('mend', 'fix')),
+  at(
+    'evidence',
+    renameField('servingOthers', 'refusals', (names) =>
+      arrayOrEmpty(names).map((member) => ({ member, listens: 'for-others' })),
+    ),
+  ),
   // `isLongRunning` stood for any sign of a server, so it becomes the weakest.
   at(
     'containers.*',

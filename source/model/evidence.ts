@@ -97,6 +97,18 @@ export type RestartEffect = Readonly<{ client: string; member: string; at: numbe
   readonly isUnconfirmed?: true;
 };
 
+/**
+ * What a member that refuses paws-top listens on. With `for-others`, it has connected clients, so it is bound to another
+ * of its addresses, or a firewall stands between it and this machine.
+ */
+export type Refusal = { readonly member: string } & (
+  | { readonly listens: 'nowhere' | 'for-others' }
+  | { readonly listens: 'on-localhost'; readonly text: string; readonly fix: string }
+);
+
+export const findRefusal = (evidence: Evidence | undefined, name: string | undefined): Refusal | undefined =>
+  evidence?.refusals?.find(({ member }) => member === name);
+
 export type Evidence = {
   /** When the inspection ended, in epoch ms. */
   readonly at: number;
@@ -118,8 +130,8 @@ export type Evidence = {
   readonly contexts?: readonly FindingContext[];
   /** Absent if none was found. */
   readonly causes?: readonly FoundCause[];
-  /** The members that refuse paws-top while they serve their clients. Absent if there are none. */
-  readonly servingOthers?: readonly string[];
+  /** Absent if there are none. */
+  readonly refusals?: readonly Refusal[];
   /** Absent if there are none. */
   readonly restartEffects?: readonly RestartEffect[];
   /** What could not be inspected, and why. */

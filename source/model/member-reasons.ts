@@ -7,6 +7,7 @@ import type { Tolerance } from '../base/tolerance.ts';
 import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
+import { findRefusal } from './evidence.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
 import { describeCode, hasTrait } from './finding.ts';
 import { diagnoseMember, isStartingOrPending, type MemberWithAvailability } from './presence.ts';
@@ -96,8 +97,8 @@ export function memberProblemReasons<M extends AnyMember>(
 }
 
 /**
- * Returns the reasons for the proxies that do not respond normally. A stopped proxy is an outage unless another can stand in
- * for it. `listRoutes` names what a proxy served when it last answered.
+ * Returns the reasons for the proxies that do not respond normally. A proxy that is stopped or listens on no port is an
+ * outage, unless another can stand in for it. `listRoutes` names what a proxy served when it last answered.
  */
 export function proxyProblemReasons<M extends AnyMember>(
   system: SystemName,
@@ -105,7 +106,9 @@ export function proxyProblemReasons<M extends AnyMember>(
   { evidence }: Snapshot,
   listRoutes: (proxy: M) => readonly string[],
 ): readonly Finding[] {
-  const remaining = proxies.filter(({ presence }) => presence !== 'gone');
+  const isOut = ({ name, presence }: M): boolean =>
+    presence === 'gone' || (presence === 'refusing' && findRefusal(evidence, name)?.listens === 'nowhere');
+  const remaining = proxies.filter((proxy) => !isOut(proxy));
   const servedRoutes = remaining.flatMap(listRoutes);
 
   function isIndispensable(proxy: M): boolean {
@@ -120,9 +123,7 @@ export function proxyProblemReasons<M extends AnyMember>(
     isSystemUnknown: false,
     canLose: null,
     override: (proxy) =>
-      proxy.presence === 'gone' && isIndispensable(proxy)
-        ? { level: 'down', ending: '; its clients cannot connect' }
-        : null,
+      isOut(proxy) && isIndispensable(proxy) ? { level: 'down', ending: '; its clients cannot connect' } : null,
   });
 }
 

@@ -8,6 +8,7 @@ import { sanitizeLine } from '../base/format.ts';
 import { findWorstLevel } from '../base/levels.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import type { ProbedMember, ReportsBySystem } from '../model/by-system.ts';
+import { findRefusal } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import { conditionOf } from '../model/finding.ts';
 import { createReason, isSameFinding } from '../model/member-reasons.ts';
@@ -42,9 +43,15 @@ export function assessSnapshot(snapshot: Snapshot): Report {
   const clustersBySystem = assessSystems(withUninspectedAsUnreachable(withRefusals));
   const systemReasons = [...clustersBySystem.values()].flatMap(collectReasons);
   const { engine } = snapshot;
-  // The report shows the last inspection's evidence without these three parts, which become findings and rows instead.
+  // The report shows the last inspection's evidence without these four parts, which become findings and rows instead.
   // The rest has an `at` only if an inspection has run.
-  const { reasons: evidenceReasons = [], causes: _, services: _services, ...evidence } = snapshot.evidence ?? {};
+  const {
+    reasons: evidenceReasons = [],
+    causes: _,
+    services: _services,
+    refusals: _refusals,
+    ...evidence
+  } = snapshot.evidence ?? {};
   const isStale = isSnapshotStale(snapshot);
   const project = describeProject(snapshot);
 
@@ -115,12 +122,12 @@ function listUnchecked({ evidence, project, forbiddenWrites = [] }: Snapshot): r
 
 /** Marks a member as unreachable, and not as down, if it refuses paws-top's connections while it serves its clients. */
 function withRefusalsAsUnreachable(snapshot: Snapshot): Snapshot {
-  const names = snapshot.evidence?.servingOthers;
-  if (names === undefined) return snapshot;
+  if (snapshot.evidence?.refusals === undefined) return snapshot;
 
   function reinterpret(member: ProbedMember<unknown>): ProbedMember<unknown> {
     const { problem } = member.reading;
-    if (problem?.kind !== 'refused' || !names?.includes(member.name)) return member;
+    if (problem?.kind !== 'refused' || findRefusal(snapshot.evidence, member.name)?.listens !== 'for-others')
+      return member;
     const message = `${problem.message}, although its clients are connected`;
     const unreachable = { ...problem, kind: 'unreachable', code: 'unreachable', message } as const;
     return { ...member, reading: { ...member.reading, problem: unreachable } };

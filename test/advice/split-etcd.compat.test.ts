@@ -25,8 +25,9 @@ const toPatroniService = (name: string, store: string, folder: string): string =
     image: paws-top/patroni
     init: true
     command: [patroni, /etc/patroni/patroni.yml]
-    volumes: [".:/etc/patroni:ro", /var/lib/postgresql]
+    volumes: ["./patroni.yml:/etc/patroni/patroni.yml:ro", /var/lib/postgresql]
     environment:
+      PGPASSWORD: example
       PATRONI_NAME: ${name}
       PATRONI_RESTAPI_CONNECT_ADDRESS: ${name}:8008
       PATRONI_POSTGRESQL_CONNECT_ADDRESS: ${name}:5432
@@ -61,7 +62,7 @@ async function startAll(folderOfPg2: string): Promise<void> {
 
 const etcdctl = (member: string, ...args: string[]) => stack.compose('exec', '-T', member, 'etcdctl', ...args);
 const sql = (member: string, text: string) =>
-  stack.compose('exec', '-T', member, 'psql', '-U', 'postgres', '-Atc', text);
+  stack.compose('exec', '-T', member, 'psql', '-h', 'localhost', '-U', 'postgres', '-Atc', text);
 
 testRiskyFix(
   'etcd.mergeClusters',

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { createExplainer } from '../../source/evidence/explain/explain.ts';
 import { loadInspections } from '../../source/evidence/inspect.ts';
@@ -297,4 +297,36 @@ test.each([
   const { found, quotes } = await explain(stackWith(h.stopped('redis2', 1)), { redis2 });
   expect(found[0]?.fix).toMatch(fix);
   expect(quotes.join()).not.toContain('hunter2');
+});
+
+describe('a member that the engine has restarted', () => {
+  const restarted = (agoMs: number): Snapshot =>
+    stackWith(h.refusing('etcd1'), h.withContainerFields('etcd1', { restarts: 1, startedAt: h.now - agoMs }));
+  const alert = 'fatal: cannot open /etc/etcd/peers: Permission denied';
+
+  test('is explained by the error with which its last run ended', async () => {
+    const logs = { etcd1: stamp(17_200, alert) + stamp(16_000, 'reading the configuration') };
+    const { found, facts } = await explain(restarted(17_000), logs, { lastExitAt: h.now - 17_100 });
+    expect(found).toMatchObject([{ quote: expect.stringContaining('Permission denied'), fix: expect.any(String) }]);
+    expect(facts.join()).not.toContain('nothing stands out');
+  });
+
+  test.each([
+    ['ended without an error, as after a kill', 17_000, stamp(22_000, alert) + stamp(17_200, 'compacted the log')],
+    ['ended long ago', 300_000, stamp(300_200, alert)],
+  ])('is not explained by a run that %s', async (_, agoMs, log) => {
+    const { found } = await explain(restarted(agoMs), { etcd1: log }, { lastExitAt: h.now - agoMs - 100 });
+    expect(found).toEqual([]);
+  });
+});
+
+test('the lines of an ordinary start are not quoted beside a cause', async () => {
+  const lines = [
+    '* Loading RDB produced by version 8.0.2',
+    '* RDB age 0 seconds',
+    '# FATAL: Data file has more than 2 databases',
+  ];
+  const log = lines.map((line) => stamp(3_000, `1:M 15 Jan 2026 21:04:08.000 ${line}`)).join('');
+  const { quotes, facts } = await explain(stackWith(h.stopped('redis2', 1)), { redis2: log });
+  expect([...quotes, ...facts]).toEqual([expect.stringContaining('2 databases')]);
 });

@@ -56,6 +56,11 @@ describe('a snapshot', () => {
       },
     ],
     [
+      'the members that serve only others',
+      { evidence: { servingOthers: ['db'] } },
+      { evidence: { refusals: [{ member: 'db', listens: 'for-others' }] } },
+    ],
+    [
       'the code of a missing password',
       { redis: failed(noPassword), sentinel: failed(wrongPassword) },
       { redis: failed({ ...noPassword, code: 'unauthorized.no-password' }), sentinel: failed(wrongPassword) },

@@ -5,9 +5,10 @@ import { verdictLines } from '../../source/commands/status/status-verdict.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/diagnose.ts';
 import { formatFindings } from '../../source/doctor/doctor-format.ts';
-import type { Explanation } from '../../source/model/evidence.ts';
+import type { Explanation, Refusal } from '../../source/model/evidence.ts';
 import type { FindingId } from '../../source/model/finding.ts';
 import { createReason } from '../../source/model/member-reasons.ts';
+import { formatQuote } from '../../source/model/quotes.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { groupByCause, orderByCause } from '../../source/stack/causes/groups.ts';
 import { linkFindings } from '../../source/stack/causes/link.ts';
@@ -235,4 +236,69 @@ test('a container that was created but never started is explained by one that ha
     'containers.not-running migrate': null,
     'containers.not-running web': 'containers.not-running migrate',
   });
+});
+
+const exitedWith =
+  (author: string, text: string): h.Modifier =>
+  (snapshot) => {
+    const quote = { author, text };
+    const explanation = {
+      code: 'etcd.member-down',
+      member: author,
+      exitCode: 1,
+      quote: formatQuote(quote),
+      quotes: [quote],
+    } as const;
+    return h.withChanges(snapshot, h.stopped(author, 1), explained(explanation));
+  };
+
+test.each([
+  ["'server primary/redis2' : could not resolve address 'redis2'.", true],
+  ['dial tcp: lookup paws-redis2-1 on 127.0.0.11:53: no such host', true],
+  ['GET http://redis2:8080/ready answered 502', true],
+  ["could not resolve address 'redis22'", false],
+  ["could not resolve address 'redis2.example.com'", false],
+  ["No module named 'redis2'", false],
+  ['redis2.exceptions.ConnectionError: Connection refused', false],
+  ['could not connect to "db": no entry for user "redis2"', false],
+  ['cannot open tcp://redis2:secret@db:5432', false],
+])('the error "%s" follows from the stop of redis2: %s', (error, isEffect) => {
+  const causes = causesOf(h.stopped('redis2'), exitedWith('etcd1', error));
+  expect(causes['etcd.member-down etcd1']).toBe(isEffect ? 'redis.member-down redis2' : null);
+});
+
+test('an effect says what its known error means, in place of a fix', () => {
+  const quote = { author: 'etcd1', text: "could not resolve address 'redis2'" };
+  const explanation = { ...denied, quote: formatQuote(quote), quotes: [quote], knownCause: 'it needs every name' };
+  const { reasons } = assess(h.stopped('redis2'), h.stopped('etcd1', 1), explained(explanation)).verdict;
+  const effect = reasons.find(({ member }) => member === 'etcd1');
+  expect(effect?.text).toContain(': it needs every name; ');
+  expect(effect).not.toHaveProperty('fix');
+});
+
+const listening =
+  (refusal: Refusal): h.Modifier =>
+  (snapshot) => {
+    const { evidence } = explained()(snapshot);
+    return evidence === undefined ? snapshot : { ...snapshot, evidence: { ...evidence, refusals: [refusal] } };
+  };
+
+test('a member that listens only on localhost explains its own refusal', () => {
+  const { reasons } = assess(
+    h.refusing('etcd1'),
+    listening({ member: 'etcd1', listens: 'on-localhost', text: 'on localhost', fix: 'Listen.' }),
+  ).verdict;
+  expect(reasons).toMatchObject([
+    { code: 'etcd.member-refusing', evidence: [expect.stringContaining('localhost')], fix: 'Listen.' },
+  ]);
+});
+
+test('the only proxy is down if it refuses and listens on no port', () => {
+  const refusingProxy: h.Modifier = (snapshot) => {
+    const proxy = haproxyMember('patroni2');
+    const problem = { kind: 'refused', message: 'refused', cause: null, tookMs: 1 } as const;
+    return { ...snapshot, haproxy: [{ ...proxy, reading: { ...proxy.reading, status: 'failed', problem } }] };
+  };
+  expect(assess(refusingProxy).verdict.level).toBe('degraded');
+  expect(assess(refusingProxy, listening({ member: 'haproxy', listens: 'nowhere' })).verdict.level).toBe('down');
 });

@@ -2,9 +2,11 @@
  * Keeps two records of an application's log, whether or not a database is involved: its last errors, for the note that
  * a service keeps logging errors, and its failed connections, whose addresses links/hops.ts checks.
  */
+
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
-import { findAddress, isAboutNetwork } from '../failures/subjects.ts';
+import { isAboutNetwork } from '../../systems/advice/client-errors/network.ts';
+import { findAddress } from '../failures/subjects.ts';
 import type { NetworkSubject } from '../failures/types.ts';
 import { toLineTemplate } from './log-entries.ts';
 

@@ -281,10 +281,9 @@ export function extractMessage(line: string): string | null {
 /** Returns the wording of a logged error without its values. */
 export function summarizeError(line: string): string {
   const mask = (text: string): string => withoutValues({ kind: 'unknown', text, statement: null });
-  const message = extractMessage(line);
-  if (message === null) return mask(line);
+  const message = extractMessage(line) ?? line;
 
-  // Masking drops all that follows the first value, and Go puts the cause last.
+  // Masking drops all that follows the first value, and Go and libpq put the cause last.
   const start = mask(message);
   const known = classifyError(message);
   if (known === null || known.kind === 'unknown') return start;
@@ -311,7 +310,9 @@ function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'tex
   // The pieces with an even index are those inside quotes.
   const [start = '', ...pieces] = message.split('"');
   const followsObjectType = (index: number): boolean =>
-    /\b(?:relation|table|index|sequence|constraint|view) $/.test(pieces[index - 1] ?? start);
-  const isSafe = pieces.every((piece, index) => index % 2 === 1 || visible.includes(piece) || followsObjectType(index));
-  return isSafe ? message : `${start}"…"`;
+    /\b(?:relation|table|index|sequence|constraint|view|server at) $/.test(pieces[index - 1] ?? start);
+  const firstValue = pieces.findIndex(
+    (piece, index) => index % 2 === 0 && !visible.includes(piece) && !followsObjectType(index),
+  );
+  return firstValue < 0 ? message : `${[start, ...pieces.slice(0, firstValue)].join('"')}"…"`;
 }

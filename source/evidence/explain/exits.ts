@@ -2,8 +2,10 @@
 
 import { idOf } from '../../model/finding.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { crashLoopWindowMs } from '../../systems/advice/facts-logs.ts';
+import { groupMessages } from './messages.ts';
 import { chooseQuotes, type QuoteInput, type Quotes, toQuotedText } from './quotes.ts';
-import { rankBeforeExit } from './rank.ts';
+import { burstMs, rankBeforeExit, reportsFailure } from './rank.ts';
 import type { Scope, Source } from './scope.ts';
 
 /** 128 + the signal HUP, INT, QUIT, KILL or TERM, or no exit code. The last log lines do not explain such an end. */
@@ -52,4 +54,24 @@ async function quoteMemberExit(source: Source, scope: Scope, input: QuoteInput):
 
   const { explanation, facts } = chooseQuotes(ranked, scope, input);
   return { explanation: explanation && { ...explanation, exitCode }, facts };
+}
+
+/**
+ * Quotes the error with which the previous run ended, if the engine has restarted the container shortly before. A run
+ * that is bound to fail may log nothing until then. Its exit code is lost, so only an error shows that it was not killed.
+ */
+export async function quoteLastRun(source: Source, scope: Scope, input: QuoteInput): Promise<Quotes | null> {
+  const { container, lastExitAt } = source.details ?? {};
+  const log = container?.restarts && lastExitAt !== undefined ? await input.readMessages(source) : null;
+  if (log === null || lastExitAt === undefined || log.now - (container?.startedAt ?? 0) > crashLoopWindowMs)
+    return null;
+
+  const entries = log.entries.filter(({ at }) => at < (container?.startedAt ?? 0));
+  const errors = rankBeforeExit({ ...log, messages: groupMessages(entries, input.classifyWording) }, lastExitAt).filter(
+    (message) => reportsFailure(message, log),
+  );
+  if (!errors.some(({ at }) => lastExitAt - at <= burstMs)) return null;
+
+  const { explanation, facts } = chooseQuotes(errors, scope, input);
+  return explanation && { explanation: { ...explanation, exitCode: null }, facts };
 }

@@ -1,7 +1,8 @@
 /** Adds to each root cause what the logs say, what has changed, and what differs. A healthy stack costs no request. */
+
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import type { Evidence, Fact } from '../../model/evidence.ts';
-import { type Finding, idOf, problemsOf } from '../../model/finding.ts';
+import { type Finding, hasTrait, idOf, kindOf, problemsOf } from '../../model/finding.ts';
 import { isSameFinding } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { assessSnapshot } from '../../stack/assess.ts';
@@ -12,7 +13,7 @@ import { findKnownFix } from '../advise/known-fix.ts';
 import type { ExplainFailure } from '../failures/failures.ts';
 import { type ChangeInput, listChanges, listVacantAddresses } from './changes.ts';
 import { type Difference, listDifferences } from './differences.ts';
-import { quoteExit } from './exits.ts';
+import { quoteExit, quoteLastRun } from './exits.ts';
 import { createMessageReader } from './messages.ts';
 import { createRedactor, type Quotes, quoteOngoing } from './quotes.ts';
 import { type ExplainInput, isRunning, listScopes, mayBeExplainedByLog, type Scope, type Vocabulary } from './scope.ts';
@@ -95,7 +96,7 @@ async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> 
     return { explanation: null, facts: (await listChanges(scope, input)).slice(0, maxChanges) };
 
   const stopped = scope.subjects.find((source) => !isRunning(source));
-  const quotes = await (stopped ? quoteExit(stopped, scope, input) : quoteOngoing(scope, input));
+  const quotes = await (stopped ? quoteExit(stopped, scope, input) : quoteRunning(scope, input));
   if (quotes === null || scope.finding.system === 'containers') return quotes;
 
   const { explanation } = quotes;
@@ -115,6 +116,15 @@ async function explainScope(scope: Scope, input: Input): Promise<Quotes | null> 
   const facts = [...kinds.flatMap((kind) => kind.slice(0, 1)), ...kinds.flatMap((kind) => kind.slice(1))];
   const hasQuote = explanation !== null || quotes.facts.length > 0;
   return { explanation, facts: hasQuote ? facts : [...facts, ...(await describeQuietLogs(scope, input))] };
+}
+
+/** If the present run of a member that does not serve shows no cause, its previous run may. */
+async function quoteRunning(scope: Scope, input: Input): Promise<Quotes> {
+  const ongoing = await quoteOngoing(scope, input);
+  const member = scope.subjects.find(({ name }) => name === scope.finding.member);
+  const isSilent = kindOf(scope.finding) === 'silent' || hasTrait(scope.finding, 'failed-poll');
+  if (ongoing.explanation !== null || member === undefined || !isSilent) return ongoing;
+  return (await quoteLastRun(member, scope, input)) ?? ongoing;
 }
 
 /** Says that the logs show nothing unusual, because the general fix would send the user to read them. */

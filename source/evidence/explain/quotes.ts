@@ -174,8 +174,9 @@ const isSameAttempt = (a: RankedMessage, b: RankedMessage): boolean =>
 
 /** Whether a message is worth quoting beside the best: it scores nearly as well, or is about the same attempt. */
 function addsTo(message: RankedMessage, best: RankedMessage): boolean {
-  const isProgress = message.wording === 'plain' && message.level === 'info';
-  if (best.mayBeCause && (message.wording === 'absence' || isProgress)) return false;
+  // An ordinary line, as of a start, stands out only by its time, which says nothing once a cause is known.
+  const isOrdinary = message.wording === 'plain' && (message.level === 'info' || message.level === 'notice');
+  if (best.mayBeCause && (message.wording === 'absence' || isOrdinary)) return false;
   if (message.score >= Math.max(minScore, minShareOfBest * best.score)) return true;
 
   if (!isSameAttempt(message, best)) return false;

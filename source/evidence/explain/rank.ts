@@ -4,7 +4,6 @@
  * too. A process's "last words" are its last few messages that do not keep repeating.
  */
 import type { LogLevel } from '../../logs/types.ts';
-import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { measureRun } from '../classify/recurrence.ts';
 import type { Message, MessageLog } from './messages.ts';
 import { startupMs } from './scope.ts';
@@ -70,9 +69,7 @@ const maxQuietEntries = 20;
 /** Ranks the log of a process that still runs. */
 export function rankOngoing(log: MessageLog, baseline: Baseline): readonly RankedMessage[] {
   const { rules, now, source } = log;
-  const container = source.details?.container;
-  // In a crash loop, the lines of earlier runs count too.
-  const startedAt = container === undefined || isCrashLooping(container, now) ? 0 : (container.startedAt ?? 0);
+  const startedAt = source.details?.container.startedAt ?? 0;
   const recoveredAt = log.entries.findLast(({ head }) => rules.recovered?.test(head))?.at ?? 0;
   const sinceStart = log.messages.filter((message) => message.at >= startedAt && isRelevant(message, log, baseline));
   const messages = sinceStart.filter(({ at }) => at > recoveredAt);

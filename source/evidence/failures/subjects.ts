@@ -2,9 +2,10 @@
  * Finds the paths, programs and addresses that an error may be about. A wrong guess does no harm, because each of these
  * subjects is examined before anything is said about it.
  */
+
 import { posix } from 'node:path';
 import type { ContainerDetails } from '../../platform/container.ts';
-import { networkErrors } from '../../systems/advice/client-errors/network.ts';
+import { isUnreached, isUnresolved } from '../../systems/advice/client-errors/network.ts';
 import type { Complaint, FileSubject, NetworkSubject, Subject } from './types.ts';
 
 /** The texts and names of errno(3), and what shells and runtimes say in their place. The first match wins. */
@@ -45,14 +46,6 @@ const scriptPrefixPattern = /^[\w./-]+(?:: |:\d+:in .*?': )(?=.*:)/;
 const bystanderPattern =
   /\b(?:client|server|host|referrer): [^,]*,|, (?:host|referrer): .*|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE) \/\S*|imported from \S+/g;
 
-const isKnownAs = (kinds: readonly string[], text: string): boolean =>
-  networkErrors.some(({ kind, pattern }) => kinds.includes(kind) && pattern.test(text));
-// The further words are those of proxies and command-line tools, which are too vague to blame a database for.
-const isUnresolved = (text: string): boolean =>
-  isKnownAs(['name'], text) || /host not found|not (?:be )?resolve|bad address|UnknownHost/i.test(text);
-const isUnreached = (text: string): boolean =>
-  isKnownAs(['refused', 'network'], text) ||
-  /is unreachable|(?:failed to|n't|not) connect|while connecting/i.test(text);
 /** Each captures a host, and perhaps a port. */
 const addressPatterns: readonly RegExp[] = [
   /(?:ENOTFOUND|EAI_AGAIN|lookup|resolve host:|in upstream|bad address|UnknownHostException:) ['"]?([\w.-]+)/,
@@ -74,8 +67,6 @@ export function listSubjects(error: string): readonly Subject[] {
   const address = findAddress(text);
   return address === null ? listFiles(text) : [address];
 }
-
-export const isAboutNetwork = (text: string): boolean => isUnresolved(text) || isUnreached(text);
 
 export function findAddress(text: string): NetworkSubject | null {
   const kind = isUnresolved(text) ? 'name' : 'address';

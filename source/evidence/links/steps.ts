@@ -1,4 +1,5 @@
 /** Finds the first step at which a link fails. */
+
 import { formatList } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { type ClientSettings, nameSetting } from '../../config/clients/settings.ts';
@@ -8,6 +9,7 @@ import type { LinkProblem } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readTcpSocketTables } from '../../platform/processes.ts';
 import { parseListeners } from '../../platform/sockets.ts';
+import { describeLocalListener } from '../../systems/advice/listeners.ts';
 import {
   adviseSetting,
   findSourceAddress,
@@ -165,13 +167,7 @@ async function checkListener(
 
   if (loopback.includes(port)) {
     if (sharesLoopback(client, server)) return null;
-    const postgresSetting = server.access.postgres === null ? 'listen_addr to *' : "listen_addresses to '*'";
-    const setting = server.protocol === 'postgres' ? postgresSetting : 'bind to 0.0.0.0';
-    return {
-      step: 'listener',
-      text: `${name} listens only on localhost, inside its own container`,
-      fix: `Set ${setting} in ${name}, and restart it.`,
-    };
+    return { step: 'listener', ...describeLocalListener(server.access.member) };
   }
 
   // The client probably means a leader, or a server without one, that speaks its protocol.

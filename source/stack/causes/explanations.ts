@@ -2,7 +2,8 @@
 
 import { formatDuration } from '../../base/format.ts';
 import type { Explanation } from '../../model/evidence.ts';
-import { adviceOf, conditionOf, type Finding, kindOf, withFix } from '../../model/finding.ts';
+import { findRefusal } from '../../model/evidence.ts';
+import { adviceOf, conditionOf, type Finding, hasTrait, kindOf, withFix } from '../../model/finding.ts';
 import { adviseOnFailure, isSameFinding } from '../../model/member-reasons.ts';
 import { findQuoteIn } from '../../model/quotes.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -11,7 +12,7 @@ import { findContainer } from './place.ts';
 /** Adds the log line that an inspection has quoted for this finding. Returns the same object if there is none. */
 export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   const explanation = findExplanation(finding, snapshot);
-  if (explanation === undefined) return finding;
+  if (explanation === undefined) return withLocalListener(finding, snapshot);
 
   const { quote, otherQuotes = [], quotes = [], diagnosis, member } = explanation;
   const separator = member === finding.member ? ':' : `; ${member}:`;
@@ -29,6 +30,20 @@ export function withExplanation(finding: Finding, snapshot: Snapshot): Finding {
   // The facts have confirmed a risky fix, which a line of a running server's log does not refute.
   const keepsFix = finding.risk !== undefined && explanation.exitCode === undefined;
   return keepsFix ? quoted : withFix(quoted, adviceOf(explanation));
+}
+
+/** An effect is shown without its quote and its fix, so its text says what a known error means. */
+export function withKnownCause(effect: Finding, snapshot: Snapshot): Finding {
+  const knownCause = findExplanation(effect, snapshot)?.knownCause;
+  return knownCause === undefined ? effect : { ...effect, text: extendFirstClause(effect.text, `: ${knownCause}`) };
+}
+
+/** Explains a refused poll by the address that the member listens on. */
+function withLocalListener(finding: Finding, { evidence }: Snapshot): Finding {
+  const refusal = findRefusal(evidence, finding.member);
+  const isAboutPoll = kindOf(finding) === 'silent' || hasTrait(finding, 'failed-poll');
+  if (refusal?.listens !== 'on-localhost' || !isAboutPoll) return finding;
+  return withFix({ ...finding, evidence: [refusal.text] }, refusal.fix);
 }
 
 /** Finds the inspection's quote for a finding. A finding about several containers takes the quote of any of them. */
@@ -52,8 +67,9 @@ function isExplainedByExit(finding: Finding, quotedExitCode: number | null, snap
   if (kind === 'silent') return true;
   if (kind !== 'stopped') return false;
 
-  const latestExitCode = findContainer(finding, snapshot)?.exitCode ?? null;
-  return latestExitCode === null || latestExitCode === quotedExitCode;
+  const { exitCode = null, state } = findContainer(finding, snapshot) ?? {};
+  // The exit code of a run is not known while the next one lasts.
+  return exitCode === null || exitCode === quotedExitCode || (quotedExitCode === null && state === 'restarting');
 }
 
 export const hasEvidence = ({ evidence = [] }: Finding): boolean => evidence.length > 0;

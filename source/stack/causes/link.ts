@@ -7,7 +7,8 @@ import { isSameFinding } from '../../model/member-reasons.ts';
 import type { Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { hasFailed } from '../project-rules.ts';
-import { findExplanation, isLoggedAbout, withExplanation } from './explanations.ts';
+import { findExplanation, isLoggedAbout, withExplanation, withKnownCause } from './explanations.ts';
+import { isNamedAsHost } from './names.ts';
 import type { Member } from './place.ts';
 import { type PlacedFinding, placeFinding } from './place.ts';
 
@@ -61,15 +62,17 @@ const proxyIsOut: Explains = (cause, effect) => cause.servers.length > 0 && serv
 const clientIsFailing: Explains = (cause, effect) => cause.kind === 'failing' && isSameContainer(cause, effect);
 
 const serviceIsClosed: Explains = (cause, effect) => cause.kind === 'closed' && isSameContainer(cause, effect);
-/** The effect is a failing or waiting service, such as a gateway, that depends on the cause or quotes its URL. */
-const upstreamIsOut: Explains = (cause, effect) => {
-  const service = cause.container?.service;
-  const { code } = effect.finding;
-  if ((code !== 'containers.requests-failing' && code !== 'containers.client-waiting') || service == null) return false;
-  if (!['closed', 'absent', 'failing'].includes(cause.kind ?? '') || isSameContainer(cause, effect)) return false;
-  const isNamed = effect.finding.evidence?.some((line) => line.includes(`//${service}:`));
-  return isNamed === true || effect.container?.dependencies?.includes(service) === true;
-};
+const isUnavailable = (placed: PlacedFinding): boolean =>
+  isOut(placed) || placed.kind === 'closed' || placed.kind === 'absent' || placed.kind === 'failing';
+/** The effect is a failing or waiting service, such as a gateway, that depends on another service. */
+const upstreamIsOut: Explains = (cause, { finding: { code }, container }) =>
+  (code === 'containers.requests-failing' || code === 'containers.client-waiting') &&
+  cause.finding.system === 'containers' &&
+  isUnavailable(cause) &&
+  container?.dependencies?.includes(cause.container?.service ?? '') === true;
+/** This rule applies to every kind: an error that names an unavailable container is an effect of that. */
+const errorNamesCause: Explains = (cause, effect) =>
+  isUnavailable(cause) && !isSameContainer(cause, effect) && isNamedAsHost(cause, effect);
 const clientFailsForKnownReason: Explains = (cause, effect) =>
   clientIsFailing(cause, effect) && cause.finding.code !== 'containers.requests-failing';
 const requestsPredateClosedPort: Explains = (cause, effect) =>
@@ -191,20 +194,23 @@ export function linkFindings(findings: readonly Finding[], snapshot: Snapshot, r
   for (const effect of placed) {
     const { finding, kind } = effect;
     const hasQuote = !findings.includes(finding); // `withExplanation` copies only the findings that it adds a quote to
-    if (kind === undefined || finding.cause !== undefined) continue;
+    if (finding.cause !== undefined) continue;
 
     // A finding's own consequences are left out, so that the links form no cycle.
     const candidates = placed.filter((other) => !leadsTo(other.finding, finding));
-    const rules = (possibleCauses[kind] ?? []).filter((rule) => !hasQuote || rulesDespiteQuote.includes(rule));
+    const rules = ((kind && possibleCauses[kind]) ?? []).filter(
+      (rule) => !hasQuote || rulesDespiteQuote.includes(rule),
+    );
     const named = findExplanation(finding, snapshot)?.cause;
-    const isNamedInError: Explains = (other) => named !== undefined && isSameFinding(other.finding, named);
-    const cause = findMostDirectCause(effect, [...rules, isNamedInError], candidates);
+    const isDiagnosed: Explains = (other) => named !== undefined && isSameFinding(other.finding, named);
+    const cause = findMostDirectCause(effect, [...rules, isDiagnosed, errorNamesCause], candidates);
     if (cause !== undefined) causes.set(finding, cause.finding);
   }
 
   return explained.map((finding) => {
     const cause = causes.get(finding);
-    return withoutOwnFix(cause === undefined ? finding : { ...finding, cause: idOf(cause) }, problems);
+    const linked = cause === undefined ? finding : { ...finding, cause: idOf(cause) };
+    return withoutOwnFix(linked.cause === undefined ? linked : withKnownCause(linked, snapshot), problems);
   });
 }
 

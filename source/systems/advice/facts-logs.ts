@@ -11,7 +11,7 @@ import type { DoctorFacts } from '../contract/diagnosis/doctor-facts.ts';
 /** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
 const tailLineCount = 120;
 /** After three restarts, an uptime below this counts as a crash loop. The restart delay can reach 1 min (moby restartmanager). */
-const crashLoopWindowMs = 120_000;
+export const crashLoopWindowMs = 120_000;
 /** After this uptime the engine considers a start successful and resets the restart delay (moby restartmanager). */
 const stableAfterMs = 10_000;
 

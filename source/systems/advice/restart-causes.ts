@@ -24,7 +24,7 @@ export const knownCrashCauses: readonly CrashCause[] = [
   },
   {
     pattern: /'server [^']+' : could not resolve address '([^']+)'/,
-    cause: 'HAProxy does not start while $1 has no address, as when its container is stopped',
+    cause: 'HAProxy does not start while $1 has no address, unless it has `init-addr last,libc,none` and `resolvers`',
     fix: 'Start that server. To let HAProxy start without it, add `default-server init-addr last,libc,none`, and `resolvers` to find it later.',
     source: "HAProxy's configuration manual, init-addr",
   },

@@ -83,7 +83,7 @@ export async function replay(recording: Recording): Promise<Report> {
   const access = systemNames.flatMap((system) =>
     (snapshot[system] ?? []).map((member) => {
       // Without an endpoint, no rule's fact is read from a server.
-      return { member: { ...member, system }, endpoint: null } as unknown as MemberAccess;
+      return { member: { ...member, system }, endpoint: null, postgres: { endpoint: null } } as unknown as MemberAccess;
     }),
   );
   const now = () => Date.now();

@@ -31,6 +31,17 @@ export const networkErrors: readonly KnownClientError[] = [
   },
 ];
 
+const isKnownAs = (kinds: readonly string[], text: string): boolean =>
+  networkErrors.some(({ kind, pattern }) => kinds.includes(kind) && pattern.test(text));
+// The further words are those of proxies and command-line tools, which are too vague to blame a database for.
+export const isUnresolved = (text: string): boolean =>
+  isKnownAs(['name'], text) || /host not found|(?:not|n't|to) (?:be )?resolve|bad address|UnknownHost/i.test(text);
+export const isUnreached = (text: string): boolean =>
+  isKnownAs(['refused', 'network'], text) ||
+  /is unreachable|(?:failed to|n't|not) connect|while connecting/i.test(text);
+
+export const isAboutNetwork = (text: string): boolean => isUnresolved(text) || isUnreached(text);
+
 /** Each captures a host, and any port: `server at "db", port 5432`, `host name "db"`, `ENOTFOUND db`, `('db', 5432)`. */
 const addressPatterns = [
   /server at "([^"]+)"(?: \([^)]*\))?, port (\d+)/,
