@@ -79,7 +79,7 @@ test.each([
   ['disk', 'MISCONF', ['queue'], /paws-top logs queue$/],
 ] as const)('the fix for the %s error %s from one of %j has no placeholder', (kind, text, members, expected) => {
   const links = members.map((member) => ({ client: 'worker', system: 'redis', member, login: null }));
-  expect(findFix(toError(kind, text), { evidence: { links }, snapshot: {} } as unknown as ClientContext)).toMatch(
-    expected,
-  );
+  expect(
+    findFix(toError(kind, text), { evidence: { links }, snapshot: { containers: [] } } as unknown as ClientContext),
+  ).toMatch(expected);
 });
