@@ -161,7 +161,9 @@ const extendFirstClause = (text: string, addition: string): string => text.repla
 /** Adds what an inspection has noticed around a finding. It changes no level, cause or fix. */
 export function withUnusualFacts(finding: Finding, { evidence, at: now }: Snapshot): Finding {
   const facts = evidence?.contexts?.find((candidate) => isSameFinding(candidate, finding))?.facts;
-  if (facts === undefined || finding.level === 'ok') return finding;
+  // If an effect's own error leads to its cause, what else happened to it, such as its restarts, is no clue.
+  const isExplained = finding.cause !== undefined && hasEvidence(finding);
+  if (facts === undefined || finding.level === 'ok' || isExplained) return finding;
 
   const shown = [finding.text, ...(finding.evidence ?? [])].join('\n');
   const newFacts = facts.filter(({ text, quote }) => !shown.includes(quote?.text ?? text));
