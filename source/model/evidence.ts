@@ -106,9 +106,6 @@ export type Refusal = { readonly member: string } & (
   | { readonly listens: 'on-localhost'; readonly text: string; readonly fix: string }
 );
 
-export const findRefusal = (evidence: Evidence | undefined, name: string | undefined): Refusal | undefined =>
-  evidence?.refusals?.find(({ member }) => member === name);
-
 export type Evidence = {
   /** When the inspection ended, in epoch ms. */
   readonly at: number;

@@ -7,7 +7,7 @@ import type { Tolerance } from '../base/tolerance.ts';
 import type { SystemName } from '../base/topology.ts';
 import { adviceOf, type Fix, withFix } from '../model/finding.ts';
 import type { ProbedMember } from './by-system.ts';
-import { findRefusal } from './evidence.ts';
+import type { Evidence, Refusal } from './evidence.ts';
 import type { Finding, FindingCode, FindingId } from './finding.ts';
 import { describeCode, hasTrait } from './finding.ts';
 import { diagnoseMember, isStartingOrPending, type MemberWithAvailability } from './presence.ts';
@@ -36,6 +36,9 @@ export function createObstacle(system: SystemName, member: string, text: string,
 
 export const isSameFinding = (a: FindingId, b: FindingId): boolean =>
   a.code === b.code && a.member === b.member && a.cluster === b.cluster;
+
+export const findRefusal = (evidence: Evidence | undefined, name: string | undefined): Refusal | undefined =>
+  evidence?.refusals?.find(({ member }) => member === name);
 
 /** Whether a program failed by itself. 130, 137 and 143 come from signals, and Docker records 255 after a reboot. */
 export const isErrorExit = (exitCode: number | null): boolean => ![0, 130, 137, 143, 255].includes(exitCode ?? 0);

@@ -2,9 +2,8 @@
 
 import { formatDuration } from '../../base/format.ts';
 import type { Explanation } from '../../model/evidence.ts';
-import { findRefusal } from '../../model/evidence.ts';
 import { adviceOf, conditionOf, type Finding, hasTrait, kindOf, withFix } from '../../model/finding.ts';
-import { adviseOnFailure, isSameFinding } from '../../model/member-reasons.ts';
+import { adviseOnFailure, findRefusal, isSameFinding } from '../../model/member-reasons.ts';
 import { findQuoteIn } from '../../model/quotes.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import { findContainer } from './place.ts';
