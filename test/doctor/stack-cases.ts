@@ -86,7 +86,7 @@ const unusedSlot = (name: string) => ({
 });
 
 /** Recomputes the report after a member's status has been changed. */
-export function recomputeReport(facts: DraftFacts) {
+function recomputeReport(facts: DraftFacts) {
   if (facts.stackState !== null)
     Object.assign(facts.stackState, { report: assessSnapshot(facts.stackState.snapshot as Snapshot) });
 }

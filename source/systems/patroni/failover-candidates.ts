@@ -79,7 +79,7 @@ export function promotionReasons(
 }
 
 /** Reports a cluster whose replicas are all tagged nofailover. */
-export function taggedReplicaReasons(replicas: readonly Pick<PatroniRow, 'name' | 'tags'>[]): readonly Finding[] {
+function taggedReplicaReasons(replicas: readonly Pick<PatroniRow, 'name' | 'tags'>[]): readonly Finding[] {
   const exclusions = replicas.map((row) => ({
     name: row.name,
     setting: hasNofailoverTag(row) ? 'nofailover is set' : null,
