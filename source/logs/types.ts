@@ -108,6 +108,9 @@ export type SharedLogMemory = {
   readonly chunks: readonly SharedArrayBuffer[];
 };
 
+/** On the screen, a search that begins with `!` hides the lines that match the rest of it, as in k9s. */
+export const isHidingSearch = (pattern: string): boolean => pattern.startsWith('!');
+
 /** The progress of a search. Searching never blocks: a worker thread tests the lines, newest first. */
 export type LogSearchState = {
   readonly pattern: string;

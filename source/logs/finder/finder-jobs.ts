@@ -63,9 +63,6 @@ export type SearchJobResult =
   | { readonly kind: 'marks'; readonly ranges: readonly MatchRanges[] }
   | { readonly kind: 'failed'; readonly failure: SearchFailure };
 
-/** On the screen, a search that begins with `!` hides the lines that match the rest of it, as in k9s. */
-export const isHidingSearch = (pattern: string): boolean => pattern.startsWith('!');
-
 /** Regex syntax in which uppercase is not a literal letter: `\S`, `\x4A`, `\cJ` and group names. */
 const notLetters = /\\(?:x[\da-f]{2}|u[\da-f]{4}|c[a-z]|k<\w*>|.)|\(\?<\w+>/gis;
 

@@ -1,7 +1,6 @@
 import { createListeners } from '../../monitor/store.ts';
-import type { LogBuffer, LogFinder, LogSearchState, SharedLogMemory } from '../types.ts';
+import { isHidingSearch, type LogBuffer, type LogFinder, type LogSearchState, type SharedLogMemory } from '../types.ts';
 import {
-  isHidingSearch,
   type MatchRanges,
   parseSearchPattern,
   type RegexSpec,

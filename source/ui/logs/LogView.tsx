@@ -1,7 +1,6 @@
 import { use, useMemo } from 'react';
-import { isHidingSearch } from '../../logs/finder/finder-jobs.ts';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
-import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
+import { isHidingSearch, type LogBuffer, type LogLineId, type LogPipeline } from '../../logs/types.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';

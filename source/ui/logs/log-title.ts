@@ -1,8 +1,7 @@
 /** The texts around a log's lines: its title, its status line, and the explanation of an empty page. */
 import { formatCount, formatList, plural } from '../../base/format.ts';
-import { isHidingSearch } from '../../logs/finder/finder-jobs.ts';
 import { isLogSourceSelected, logSourceName } from '../../logs/source-names.ts';
-import { type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
+import { isHidingSearch, type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText, truncateEnd } from '../../text/text.ts';

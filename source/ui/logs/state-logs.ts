@@ -1,7 +1,6 @@
 /** The pure state changes of the full-screen log and its menus. Side effects are in log-effects.ts. */
 import type { KeyIntent, LogIntent } from '../../keys/types.ts';
-import { isHidingSearch } from '../../logs/finder/finder-jobs.ts';
-import { type LogLineId, logLevels } from '../../logs/types.ts';
+import { isHidingSearch, type LogLineId, logLevels } from '../../logs/types.ts';
 import { clampIndex, closeTopLayer, replaceTopLayer, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
 import type { LogDialogLayer, LogDisplayOptions, LogFilterMenuLayer, LogLayer, LogLayout } from './log-types.ts';
 
