@@ -91,10 +91,10 @@ if (runsLongScenarios()) {
   });
 
   test.each(['up .', 'up --compose-file compose.yaml --yes'])(
-    '%s fails for a server that exits with 0',
+    '%s takes a service that exits with 0 for finished, although it has a port',
     async (command) => {
       const project = create({ web: mixedServices.daemon, other: server });
-      expect((await project.paws(command)).code).toBe(1);
+      expect((await project.paws(command)).code).toBe(0);
     },
   );
 
