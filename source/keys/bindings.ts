@@ -263,6 +263,8 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'stop action', help: 'Stop the running action at its next safe point', hint: { priority: 70 } },
   { id: 'dialog.jobs', chords: ['J'], scope: 'dialog', intent: { ui: 'action-variant', id: 'run-jobs' }, changesStack: true,
     label: 'run jobs', help: 'Add the manual jobs that the services wait for to the plan', hint: { priority: 70 } },
+  { id: 'dialog.commands', chords: ['right'], scope: 'dialog', intent: { ui: 'action-commands' }, yieldsKey: true,
+    label: 'commands', help: 'Show or hide the commands and requests that the action will send', hint: { priority: 93 } },
   { id: 'dialog.fill-in', chords: ['tab'], scope: 'dialog', intent: { ui: 'fill-in' }, yieldsKey: true,
     label: 'fill in', help: 'Fill in the name that confirms a drill or an action, but only on the included stack on this machine', hint: { priority: 92, label: 'fill in the name' } },
   { id: 'dialog.accept', chords: ['enter', 'y'], scope: 'dialog', intent: { ui: 'accept' },

@@ -96,6 +96,8 @@ export type ActionIntent =
   | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
   /** Asks the running action to stop at its next safe point. */
   | { readonly ui: 'action-stop' }
+  /** Shows or hides the commands of the open dialog's plan. */
+  | { readonly ui: 'action-commands' }
   /** Picks the open dialog's choice with this id, which shows another plan. */
   | { readonly ui: 'action-variant'; readonly id: string }
   | Readonly<{ ui: 'console'; of: 'command'; command: ProjectCommand; target: ActionTarget }>

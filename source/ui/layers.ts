@@ -77,7 +77,7 @@ export function splitLayers(state: UiState) {
 }
 
 export type DrillLayer =
-  /** The drill menu. `drill` is the selected drill's id, or null for the first. Drills on `member` are listed first. */
+  /** The drill menu. `drill` is the selected drill's id, or null for the first. `member` is the selected row's. */
   | {
       readonly kind: 'drills';
       readonly drill: string | null;
@@ -85,8 +85,6 @@ export type DrillLayer =
       readonly member?: string;
       /** Counts the steps through the pages of the drill's details, which wrap around. */
       readonly detailsStep?: number;
-      /** `drill` was chosen in another menu, so its confirmation opens as soon as it is planned. */
-      readonly isChosen?: boolean;
     }
   /** Asks for confirmation of a drill, or explains why it cannot run. `plan` is the plan that the user was shown. */
   | Readonly<{ kind: 'confirm'; plan: DrillPlan; top: number; typed: string; error: DrillConfirmationError | null }>

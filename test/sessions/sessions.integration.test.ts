@@ -226,6 +226,8 @@ test('a blocked Redis client can be killed, and reconnects with a new id', async
   const [, before] = /session (\d+)/.exec(terminal.screen()) ?? [];
   terminal.press('Enter');
   terminal.press('x');
+  await terminal.waitFor(/› end the session/);
+  terminal.press('→');
   await terminal.waitFor(/CLIENT KILL ID \d+[\s\S]*› end the session/);
   terminal.press('Enter');
   await terminal.waitFor(/✔ Done after/);

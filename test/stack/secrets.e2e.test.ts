@@ -146,8 +146,11 @@ test('no screen or dialog shows a secret', async () => {
   await terminal.waitFor(/Actions ── .*: back up/);
   terminal.press('Enter');
   await terminal.waitFor(/Back up database ── /);
+  terminal.press('^U');
   terminal.press(join(tmpdir(), 'nothing-is-written.sql'));
-  await visit('Enter', /pg_dumpall --no-password/, /> \S*nothing-is-written/);
+  terminal.press('Enter');
+  await terminal.waitFor(/› back up/, 30_000);
+  await visit('→', /pg_dumpall --no-password/, /> \S*nothing-is-written/);
   for (const behind of [/Actions ── .*: back up/, hasNoDialog]) {
     terminal.press('Esc');
     await terminal.waitFor(behind);

@@ -1,6 +1,7 @@
-/** Lists the drills for one member, including those that keep a fault in place until the user releases it. */
+/** Lists the drills of the screen's menu, including those that keep a fault in place until the user releases it. */
 
 import { findMeasuredSystem } from '../../ledger/measured-systems.ts';
+import type { MeasuredSystem } from '../../model/drills/ledger.ts';
 import type { StackState } from '../../model/view.ts';
 import type { Drill } from '../../systems/contract/drills/types.ts';
 import { findInapplicableReason } from './applicability.ts';
@@ -17,11 +18,7 @@ const heldFaults = [
   { kind: 'stop', verb: 'Stops' },
 ] as const;
 
-function listHeldFaults(member: string, state: StackState): readonly Drill[] {
-  const system = systemOfMemberName(member, state);
-  const measured = system === null ? null : findMeasuredSystem(system, state.snapshot);
-  if (measured === null) return [];
-
+function listHeldFaults(member: string, measured: MeasuredSystem, state: StackState): readonly Drill[] {
   const drills = heldFaults.map(
     ({ kind, verb }): Drill => ({
       id: `hold-${kind}:${member}`,
@@ -38,15 +35,22 @@ function listHeldFaults(member: string, state: StackState): readonly Drill[] {
   return drills.filter((drill) => findInapplicableReason(drill, state) === null);
 }
 
-export function listMemberDrills(member: string, state: StackState): readonly Drill[] {
-  const targetsMember = ({ breaks }: Drill): boolean =>
-    breaks.some(({ target }) => resolveDrillTargets(target, state).some(({ name }) => name === member));
-  return [...applicableDrills(state).filter(targetsMember), ...listHeldFaults(member, state)];
-}
+const isLeaderKill = ({ breaks, expects }: Drill): boolean =>
+  breaks.length === 1 &&
+  breaks[0]?.fault.kind === 'kill' &&
+  Object.values(expects).some(({ change }) => change === 'new-leader');
 
-/** Returns the whole menu, which begins with the drills of `member`. */
+/** Returns the whole menu: the leader kills, beginning with that of `member`'s system, then its drills, then the rest. */
 export function listDrillsStartingAt(member: string | undefined, state: StackState): readonly Drill[] {
-  const first = member === undefined ? [] : listMemberDrills(member, state);
-  const ids = new Set(first.map(({ id }) => id));
-  return [...first, ...applicableDrills(state).filter(({ id }) => !ids.has(id))];
+  const drills = applicableDrills(state);
+  const kills = drills.filter(isLeaderKill);
+  const system = member === undefined ? null : systemOfMemberName(member, state);
+  const measured = system === null ? null : findMeasuredSystem(system, state.snapshot);
+  if (member === undefined || measured === null) return [...new Set([...kills, ...drills])];
+
+  const ownKills = kills.filter(({ expects }) => expects[measured]?.change === 'new-leader');
+  const ownDrills = drills.filter(({ breaks }) =>
+    breaks.some(({ target }) => resolveDrillTargets(target, state).some(({ name }) => name === member)),
+  );
+  return [...new Set([...ownKills, ...kills, ...ownDrills, ...listHeldFaults(member, measured, state), ...drills])];
 }

@@ -108,8 +108,7 @@ export const postgresOperations: SystemOperations = {
   ...shared.operations,
   dump: { ...shared.operations.dump, createRestoreAction, describeAmbiguity },
   actions: {
-    common: [shared.endSession],
-    occasional: [shared.backup, createRestoreAction({ isAlwaysInPlace: false })],
+    common: [shared.endSession, shared.backup, createRestoreAction({ isAlwaysInPlace: false })],
   },
   describeImpact,
   // There is no quorum to lose, and `describeImpact` covers the primary.

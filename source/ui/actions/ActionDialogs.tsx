@@ -39,6 +39,7 @@ export function ConfirmActionDialog({ layer }: { readonly layer: ActionDialog })
       {isRefused && <Line>This action cannot run now:</Line>}
       {isRefused && <Paragraphs bullet={bullets.error}>{preview.refused}</Paragraphs>}
       {preview?.refused === null && <Plan {...preview} danger={action.danger} skipped={layer.skippedMessages} />}
+      {preview?.refused === null && layer.showsCommands && <Commands commands={preview.commands} />}
     </Dialog>
   );
 }
@@ -49,7 +50,7 @@ const diffBullets = { '+': span('+ ', 'good'), '-': span('- ', 'bad'), ' ': span
 type PlanProps = ActionPreview & { readonly danger: DangerLevel; readonly skipped: readonly string[] };
 
 /** Shows what an action will do. An effect that is already shown as a loss or as a row of the table is not repeated. */
-const Plan = ({ effects, losses = [], isQuestion, table, diff, commands, danger, skipped }: PlanProps) => (
+const Plan = ({ effects, losses = [], isQuestion, table, diff, danger, skipped }: PlanProps) => (
   <>
     <Paragraphs bullet={bullets.warning}>{skipped}</Paragraphs>
     <Paragraphs bullet={danger === 'destroys' ? bullets.error : bullets.warning} style="strong">
@@ -65,8 +66,11 @@ const Plan = ({ effects, losses = [], isQuestion, table, diff, commands, danger,
         {text}
       </Paragraphs>
     ))}
-    <Lines lines={labelledLines('request ', commands, useArea().columns, 'faint', adviceSpans)} />
   </>
+);
+
+const Commands = ({ commands }: Pick<ActionPreview, 'commands'>) => (
+  <Lines lines={labelledLines('request ', commands, useArea().columns, 'faint', adviceSpans)} />
 );
 
 function ServiceTable({ rows }: Pick<PlanTable, 'rows'>) {

@@ -1,7 +1,5 @@
 import { Box } from 'ink';
 import { formatBytes, formatList, plural } from '../../base/format.ts';
-import { listMemberDrills } from '../../drills/plan/member-drills.ts';
-import { describeAsInjected } from '../../drills/plan/offer.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { searchByWords } from '../../text/filter.ts';
 import { type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
@@ -15,48 +13,45 @@ import type { LayerProps, MenuModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
 import { suggestActions } from '../overview/suggestions.ts';
 import { listSelectionCommands } from '../trace/commands.ts';
-import { actionMenuItemsFor, profileAndStackMenuItems } from './action-menu-items.ts';
-import type { ActionMenuItem, MenuCommand, MenuDrill, MenuEntry } from './action-types.ts';
+import { actionMenuItemsFor, engineUnavailableReason, profileAndStackMenuItems } from './action-menu-items.ts';
+import type { ActionMenuItem, MenuCommand, MenuEntry } from './action-types.ts';
 import { loadingProfilesText } from './state-actions.ts';
 
 /**
- * The menu has three kinds of entries: actions, commands (which stand for an intent) and drills. The layer's `of` says
- * what it lists: all entries for the selected rows (its `subjects`), the Compose profiles, or a given list of commands.
+ * The menu has two kinds of entries: actions, and commands, which stand for an intent. The layer's `of` says what it
+ * lists: the entries for the selected rows (its `subjects`), the Compose profiles, or a given list of commands.
  */
 type MenuLayer = LayerOfKind<'actions'>;
 
-/** Returns the actions that match the typed text. This is the only place where the menu evaluates availability. */
-function visibleActionMenuItems(layer: MenuLayer, { actions, view }: MenuModel): readonly ActionMenuItem[] {
-  if (actions === null || view === null || layer.of === 'commands' || layer.note === loadingProfilesText) return [];
+/**
+ * Returns the actions that fit the menu now. A search also finds those of the whole stack, and the unavailable ones with
+ * their reasons. This is the only place where the menu evaluates availability.
+ */
+function listActions(layer: MenuLayer, { actions, view }: MenuModel): readonly ActionMenuItem[] {
+  const { of, subjects, filter, note } = layer;
+  if (actions === null || view === null || of === 'commands' || note === loadingProfilesText) return [];
+
   const all =
-    layer.of === 'profiles'
+    of === 'profiles'
       ? profileAndStackMenuItems(actions.list(), view)
-      : actionMenuItemsFor(actions.list(), layer.subjects, view);
-  return searchByWords(layer.filter, all, ({ action }) => ({ name: action.label, description: action.scope }));
+      : actionMenuItemsFor(actions.list(), subjects, view);
+  if (filter !== '') {
+    const availableFirst = all.toSorted((a, b) => Number(isAvailable(b)) - Number(isAvailable(a)));
+    return searchByWords(filter, availableFirst, ({ action }) => ({ name: action.label, description: action.scope }));
+  }
+  // The running profile is unavailable, but shows where the stack is.
+  if (of === 'profiles') return all.filter((item) => isAvailable(item) || item.action.scope === 'profile');
+  return all.filter((item) => isAvailable(item) && item.action.scope !== 'stack');
 }
 
-type PlainEntry = Omit<MenuCommand, 'intent'>;
+const isAvailable = ({ unavailableReason }: ActionMenuItem): boolean => unavailableReason === null;
 
-const filterEntries = <Entry extends PlainEntry>(entries: readonly Entry[], typed: string): readonly Entry[] =>
-  searchByWords(typed, entries, ({ name, group }) => ({ name, description: group }));
-
-/** Returns the drills of the selected member. Only the drill menu checks whether they can run. */
-function visibleMemberDrills({ subjects, filter }: MenuLayer, { drills, view }: MenuModel): readonly MenuDrill[] {
-  const member = subjects.length === 1 ? subjects[0]?.member : null;
-  if (drills === null || view === null || member == null) return [];
-
-  const all = listMemberDrills(member, view).map((drill) => ({
-    id: drill.id,
-    group: 'drill',
-    name: drill.title ?? drill.label,
-    description: describeAsInjected(drill, view),
-  }));
-  return filterEntries(all, filter);
-}
+const filterCommands = (commands: readonly MenuCommand[], typed: string): readonly MenuCommand[] =>
+  searchByWords(typed, commands, ({ name, group }) => ({ name, description: group }));
 
 /**
- * Lists the entries. For a single row, the actions that it needs now come first, and unavailable actions last. A
- * search, several rows and the clients pane keep the plain order.
+ * Lists the entries. For a single row, the actions that it needs now come first. A search, several rows and the clients
+ * pane keep the plain order.
  */
 function listEntries(layer: MenuLayer, model: MenuModel): readonly MenuEntry[] {
   const { subjects, filter, of } = layer;
@@ -65,21 +60,24 @@ function listEntries(layer: MenuLayer, model: MenuModel): readonly MenuEntry[] {
   const projectCommands =
     row === undefined
       ? []
-      : filterEntries([...listOneOffShell(model, row), ...listProjectCommands(model, row)], filter);
-  const commands = filterEntries(layer.commands ?? listSelectionCommands(subjects, model), filter);
-  const items = visibleActionMenuItems(layer, model);
-  const drills = visibleMemberDrills(layer, model);
+      : filterCommands([...listOneOffShell(model, row), ...listProjectCommands(model, row)], filter);
+  const commands = filterCommands(layer.commands ?? listSelectionCommands(subjects, model), filter);
+  const items = listActions(layer, model);
   if (filter !== '' || row === undefined || view === null || state.pane === 'clients')
-    return [...projectCommands, ...commands, ...items, ...drills];
+    return [...projectCommands, ...commands, ...items];
 
   const suggested = suggestActions(view.report, row.container).flatMap((suggestion) =>
-    items.filter(({ action, unavailableReason }) => action.id === suggestion.action && unavailableReason === null),
+    items.filter(({ action }) => action.id === suggestion.action),
   );
-  const unavailable = items.filter(({ unavailableReason }) => unavailableReason !== null);
-  const others = items.filter((item) => !suggested.includes(item) && !unavailable.includes(item));
-  const onRow = others.filter(({ action }) => action.scope !== 'stack');
-  const onStack = others.filter(({ action }) => action.scope === 'stack');
-  return [...suggested, ...projectCommands, ...onRow, ...commands, ...onStack, ...drills, ...unavailable];
+  const others = items.filter((item) => !suggested.includes(item));
+  return [...suggested, ...projectCommands, ...others, ...commands];
+}
+
+function describeEmptyMenu({ filter, note }: MenuLayer, { view }: MenuModel): string {
+  if (note === loadingProfilesText) return '';
+  if (filter !== '') return 'no action matches';
+  const reason = view === null ? null : engineUnavailableReason(view);
+  return reason ?? 'no action can run here now; type to search all actions';
 }
 
 /** Limits the menu's height, so that the overview stays visible above it. */
@@ -89,7 +87,6 @@ const detailLineCount = 2;
 /** With fewer lines, the description is left out if it would hide entries. A list of commands always keeps it. */
 const minLinesForDetails = 13;
 
-/** The actions, grouped by scope. Unavailable ones show the reason. */
 export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuModel) {
   const all = listEntries(layer, model);
   useKeyLayout({ menuEntries: all });
@@ -104,11 +101,11 @@ export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuMode
   const rows = all.map((entry, index): MenuItem => {
     const isAction = 'action' in entry;
     const badge = isAction ? drawBadge(entry, model) : [];
-    const isAvailable = !isAction || entry.unavailableReason === null;
+    const canRun = !isAction || isAvailable(entry);
     const startsGroup = groups[index] !== groups[index - 1];
     const label: Spans = [
       span(padToWidth(startsGroup ? (groups[index] ?? '') : '', 11), 'faint'),
-      span(`${padToWidth(sanitizeText(names[index] ?? ''), nameWidth)}  `, isAvailable ? 'plain' : 'faint'),
+      span(`${padToWidth(sanitizeText(names[index] ?? ''), nameWidth)}  `, canRun ? 'plain' : 'faint'),
     ];
     const description = sanitizeText(isAction ? summarizeItem(entry, model, innerWidth) : entry.description);
     const descriptionWidth = innerWidth - spansWidth([...label, ...badge]) - 1;
@@ -123,7 +120,7 @@ export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuMode
       items={rows}
       index={layer.index}
       maxLines={maxLines}
-      empty="no action matches"
+      empty={describeEmptyMenu(layer, model)}
     >
       {layer.note !== null && <Line style="faint">{layer.note}</Line>}
       <Box height={showsDetails ? detailLineCount : 0} overflowY="hidden">

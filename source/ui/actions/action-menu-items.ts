@@ -6,24 +6,28 @@ import type { Action, ActionScope, ActionTarget } from '../../systems/contract/a
 import { systemByName } from '../../systems/systems.ts';
 import type { ActionMenuItem, RowTarget } from './action-types.ts';
 
-const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
+const scopes: readonly ActionScope[] = ['container', 'cluster', 'member', 'stack'];
+/** These are needed less often than the actions on a member or its cluster. */
+const rareActionIds = ['container.pause', 'container.rebuild', 'container.recreate', 'container.remove'];
 
-/** Lists the actions that apply to every selected row, grouped by scope, with unavailable ones last in each group. */
-export const actionMenuItemsFor = (
+/** Lists the actions that apply to every selected row, the most common first. */
+export function actionMenuItemsFor(
   actions: readonly Action[],
   subjects: readonly RowTarget[],
   stackState: StackState,
-): readonly ActionMenuItem[] => scopes.flatMap((scope) => itemsInScope(scope, actions, subjects, stackState));
+): readonly ActionMenuItem[] {
+  const isRare = ({ action }: ActionMenuItem): boolean => rareActionIds.includes(action.id);
+  return scopes
+    .flatMap((scope) => itemsInScope(scope, actions, subjects, stackState))
+    .toSorted((a, b) => Number(isRare(a)) - Number(isRare(b)));
+}
 
 /** Lists the profiles in order, followed by the actions on the whole stack. */
 export const profileAndStackMenuItems = (
   actions: readonly Action[],
   stackState: StackState,
 ): readonly ActionMenuItem[] => [
-  ...actions
-    .filter(({ scope }) => scope === 'profile')
-    .map((action) => toActionMenuItem(action, [], stackState))
-    .filter((item) => item !== null),
+  ...itemsInScope('profile', actions, [], stackState),
   ...itemsInScope('stack', actions, [], stackState),
 ];
 
@@ -33,11 +37,10 @@ function itemsInScope(
   subjects: readonly RowTarget[],
   stackState: StackState,
 ): readonly ActionMenuItem[] {
-  const items = actions
+  return actions
     .filter((action) => action.scope === scope)
     .map((action) => toActionMenuItem(action, subjects, stackState))
     .filter((item) => item !== null);
-  return items.sort((a, b) => Number(a.unavailableReason !== null) - Number(b.unavailableReason !== null));
 }
 
 /** Returns the reason why all actions are unavailable if the container engine is not responding; otherwise null. */

@@ -42,6 +42,8 @@ export type ActionDialog = {
   readonly index: number;
   /** Scroll position: the first visible line of the preview. */
   readonly top: number;
+  /** Whether the preview's commands are shown below its effects. */
+  readonly showsCommands?: boolean;
   /** The text typed so far, if the target's name is required as confirmation. */
   readonly typed: string;
   /** A message explaining why Enter did not start the action. */
@@ -68,7 +70,4 @@ export type MenuCommand = {
   readonly intent: KeyIntent;
 };
 
-/** A menu entry for a drill of the selected member. */
-export type MenuDrill = Omit<MenuCommand, 'intent'> & { readonly id: string };
-
-export type MenuEntry = ActionMenuItem | MenuCommand | MenuDrill;
+export type MenuEntry = ActionMenuItem | MenuCommand;

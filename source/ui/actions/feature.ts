@@ -8,7 +8,7 @@ import { refusedPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionController } from '../../systems/contract/actions/types.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import { markedOrSelectedTargets } from '../detail/targets.ts';
-import { chooseDrill, drillBusyReason } from '../drills/state-drills.ts';
+import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature, FeatureContext } from '../feature.ts';
 import { closeTopLayer, type Layer, moveRowSelection, replaceTopLayer, type UiState } from '../layers.ts';
 import { engineUnavailableReason, toActionMenuItem } from './action-menu-items.ts';
@@ -17,10 +17,10 @@ import {
   actionBusyReason,
   actionRunStatus,
   canActOnRow,
-  closeTopActionLayers,
   fillInRequiredText,
   findRequiredText,
   finishLoadingProfiles,
+  hasCommandsToShow,
   loadingProfilesText,
   needsTypedConfirmation,
   openActionDialog,
@@ -29,6 +29,7 @@ import {
   reopenActionDialog,
   showActionProgress,
   submitActionDialog,
+  toggleDialogCommands,
   updateActionDialog,
 } from './state-actions.ts';
 import { toggleRowMark } from './state-marks.ts';
@@ -58,6 +59,11 @@ export const actionsFeature: Feature = {
     'action-variant': {
       isAvailable: ({ actions }) => actions,
       isEnabled: (state, { id }) => findVariant(state, id) !== null,
+    },
+    'action-commands': {
+      isAvailable: ({ actions }) => actions,
+      isEnabled: hasCommandsToShow,
+      reduce: (state, _, layout) => toggleDialogCommands(state, layout),
     },
     'fill-in': {
       isAvailable: ({ actions, replay }) => actions && !replay,
@@ -190,9 +196,12 @@ function loadPreview({ actions, monitor, state, setState }: ActionContext, subje
 }
 
 function openDialog(context: ActionContext, subject: DialogSubject): void {
-  const { actions, dependencies, state, setState } = context;
+  const { actions, dependencies, state, setState, view } = context;
   const blockReason = actionBusyReason(actions) ?? drillBusyReason(dependencies.drills);
-  setState(openActionDialog(state(), subject, blockReason === null ? null : refusedPreview(blockReason)));
+  const preview = blockReason === null ? null : refusedPreview(blockReason);
+  // Commands from a members file run on this machine and can do anything, so the user sees them before confirming.
+  const showsCommands = view()?.snapshot.engine.faults?.usesCommands === true;
+  setState(openActionDialog(state(), { ...subject, showsCommands }, preview));
   if (blockReason === null) loadPreview(context, subject);
 }
 
@@ -213,14 +222,15 @@ function openVariant(context: ActionContext, id: string | undefined): boolean {
 }
 
 function openMenuItem(context: ActionContext, item: ActionMenuItem, input = ''): void {
-  const { state, setState } = context;
+  const { state, setState, view } = context;
   const { action, targets, unavailableReason, skipped } = item;
   const skippedMessages = skipped.map(({ target, unavailableReason: reason }) => `Skips ${target.name}: ${reason}.`);
   // The array is copied because its identity tells dialogs apart: a late preview must not land in a newer dialog.
   const subject = { action, targets: [...targets], input, skippedMessages };
 
   if (unavailableReason !== null) setState(openActionDialog(state(), subject, refusedPreview(unavailableReason)));
-  else if (action.prompt !== null && input === '') setState(openActionPrompt(state(), action, targets));
+  else if (action.prompt !== null && input === '')
+    setState(openActionPrompt(state(), action, targets, action.prompt.suggest?.(view()?.report.stack ?? '')));
   else openDialog(context, subject);
 }
 
@@ -280,12 +290,8 @@ function accept(context: ActionContext): boolean | KeyIntent {
     case 'actions': {
       const entry = layout().menuEntries[top.index];
       if (entry === undefined) return true;
-      // An entry is a command (with an `intent`), an action, or else a drill.
       if ('intent' in entry) return entry.intent;
-
-      const member = top.subjects[0]?.member ?? undefined;
-      if ('action' in entry) openMenuItem(context, entry);
-      else setState(chooseDrill(closeTopActionLayers(state()), layout(), entry.id, member));
+      openMenuItem(context, entry);
       return true;
     }
     case 'action-input': {

@@ -7,7 +7,7 @@ import type {
   ActionTarget,
 } from '../../systems/contract/actions/types.ts';
 import type { Layer, ScreenLayout, UiState } from '../layers.ts';
-import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer } from '../layers.ts';
+import { clampIndex, closeTopLayer, replaceTopLayer, toggleLayer, updateTopLayer } from '../layers.ts';
 import type { ActionDialog, RowTarget } from './action-types.ts';
 
 /** Whether an action is running, or has ended but has not been dismissed. Null if there is no action. */
@@ -50,12 +50,6 @@ const closeActionLayers = (state: UiState): UiState => ({
   layers: state.layers.filter(({ kind }) => !actionLayerKinds.includes(kind)),
 });
 
-/** Closes only the action layers that no other kind of layer covers. */
-export function closeTopActionLayers(state: UiState): UiState {
-  const last = state.layers.findLastIndex(({ kind }) => !actionLayerKinds.includes(kind));
-  return { ...state, layers: state.layers.slice(0, last + 1) };
-}
-
 /** Handles `x` or `P`: opens the menu or, if an action is running or its result is waiting, toggles its progress panel. */
 export function openActionMenuOrProgress(
   state: UiState,
@@ -80,13 +74,17 @@ export const finishLoadingProfiles = (state: UiState, errorMessage: string | nul
   layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: errorMessage } : layer)),
 });
 
-export const openActionPrompt = (state: UiState, action: Action, targets: readonly ActionTarget[]): UiState =>
-  toggleLayer(state, { kind: 'action-input', action, targets, typed: action.prompt?.initial ?? '', error: null });
+export const openActionPrompt = (
+  state: UiState,
+  action: Action,
+  targets: readonly ActionTarget[],
+  typed = action.prompt?.initial ?? '',
+): UiState => toggleLayer(state, { kind: 'action-input', action, targets, typed, error: null });
 
 /** Opens an action's confirmation dialog. `preview` is null while the preview is loading. */
 export const openActionDialog = (
   state: UiState,
-  subject: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages'>,
+  subject: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'skippedMessages' | 'showsCommands'>,
   preview: ActionPreview | null = null,
 ): UiState => ({
   ...state,
@@ -105,6 +103,19 @@ export const updateActionDialog = (
     layer.kind === 'action' && layer.targets === targets && layer.input === input ? { ...layer, ...change } : layer,
   ),
 });
+
+/** Whether the open dialog has a plan with commands. */
+export function hasCommandsToShow({ layers }: UiState): boolean {
+  const dialog = layers.at(-1);
+  return dialog?.kind === 'action' && dialog.preview?.refused === null && dialog.preview.commands.length > 0;
+}
+
+/** Shows the dialog's commands and scrolls to the first, or hides them and returns to the top of the plan. */
+export const toggleDialogCommands = (state: UiState, { lines }: ScreenLayout): UiState =>
+  updateTopLayer(state, 'action', ({ showsCommands }) => ({
+    showsCommands: !showsCommands,
+    top: showsCommands ? 0 : lines,
+  }));
 
 /** The text to type to confirm a destructive action: the target's name, or the action and the number of targets. */
 export const requiredConfirmationText = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>

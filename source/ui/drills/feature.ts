@@ -10,7 +10,6 @@ import { listFailoverWaits } from '../frame/activity-header.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { replaceTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
 import {
-  confirmChosenDrill,
   drillRunStatus,
   isDrillRunning,
   openDrillConfirmation,
@@ -76,12 +75,6 @@ export const drillsFeature: Feature = {
           if (isDone) effects.refresh();
         }, [isDone, effects.refresh]);
         useEffect(effects.updatePrerequisites);
-        // If a drill was chosen in the action menu, open its confirmation as soon as the drill menu has planned it.
-        useEffect(() => {
-          if (state().layers.at(-1)?.kind !== 'drills') return;
-          const next = confirmChosenDrill(state(), layout());
-          if (next !== state()) setState(next);
-        });
       },
     };
   },

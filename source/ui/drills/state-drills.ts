@@ -51,24 +51,9 @@ function withoutDrillLayers(state: UiState, keptKind?: Layer['kind']): UiState {
   return { ...state, layers: state.layers.filter(({ kind }) => kind === keptKind || !kinds.includes(kind)) };
 }
 
-/** Puts the drills of a member first, if the drill menu is on top. */
+/** Tells the drill menu, if it is on top, which member was selected. That decides the order of its drills. */
 export const startMenuAtMember = (state: UiState, member: string | undefined): UiState =>
   member === undefined ? state : updateTopLayer(state, 'drills', () => ({ member }));
-
-/** Opens the menu at a drill that the user has chosen elsewhere. `confirmChosenDrill` continues from there. */
-export function chooseDrill(state: UiState, layout: ScreenLayout, drill: string, member: string | undefined): UiState {
-  const opened = startMenuAtMember(toggleDrillScreen(state, layout, drill), member);
-  return updateTopLayer(opened, 'drills', () => ({ isChosen: true }));
-}
-
-/** Opens the confirmation for the drill from `chooseDrill` once the plans have loaded; else returns the same state. */
-export function confirmChosenDrill(state: UiState, layout: ScreenLayout): UiState {
-  const topLayer = state.layers.at(-1);
-  if (topLayer?.kind !== 'drills' || !topLayer.isChosen || layout.plans.length === 0) return state;
-
-  const menu = replaceTopLayer(state, { ...topLayer, isChosen: false });
-  return layout.plans.some(({ drill }) => drill.id === topLayer.drill) ? openDrillConfirmation(menu, layout) : menu;
-}
 
 export const toggleHealDialog = (state: UiState): UiState =>
   toggleLayer(state, { kind: 'heal', stage: 'confirming', message: [], top: 0 });

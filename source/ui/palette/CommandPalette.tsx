@@ -24,9 +24,10 @@ import { isBindingUnsupported, paneById } from '../overview/panes.ts';
 import { sessionTabs } from '../sessions/tabs.ts';
 import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 import { listApplications, listClientCommands } from '../trace/commands.ts';
+import { listCommandNames } from './command-names.ts';
 
-/** A palette entry: the intent of a key binding, or an action on a target. */
-type Command = Readonly<{ name: string; description: string; keys?: string; intent: KeyIntent }>;
+/** A palette entry: the intent of a key binding, or an action on a target. `id` is that binding's or action's. */
+type Command = Readonly<{ id?: string; name: string; description: string; keys?: string; intent: KeyIntent }>;
 
 /**
  * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
@@ -46,6 +47,7 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
   };
 
   const commands = keyBindings.filter(isListed).map((binding) => ({
+    id: binding.id,
     name: binding.label,
     description: binding.help,
     keys: formatBindingKeys(binding, isAscii),
@@ -54,7 +56,7 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
   const projectCommands = listProjectCommands(model);
   if (typed === '') return [...projectCommands, ...commands];
 
-  const all = [
+  const all: readonly Command[] = [
     ...projectCommands,
     ...commands,
     ...drillCommands(model),
@@ -62,7 +64,12 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
     ...actionCommands(model),
     ...clientCommands(model),
   ];
-  return searchByWords(typed, all, (command) => command);
+  const matches = searchByWords(typed, all, ({ id, name, description }) => ({
+    name: [name, ...listCommandNames(id)].join(' '),
+    description,
+  }));
+  const isNamed = ({ id, name }: Command): boolean => [name, ...listCommandNames(id)].includes(typed.trim());
+  return matches.toSorted((a, b) => Number(isNamed(b)) - Number(isNamed(a)));
 }
 
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
@@ -99,6 +106,7 @@ function actionCommands({ actions, view }: MenuModel): readonly Command[] {
   if (actions === null || view === null) return [];
   const subjects = [...allContainerTargets(view), ...listedMemberTargets(view)];
   return listActionTargetPairs(actions.list(), subjects, view).map(({ action, target }) => ({
+    id: action.id,
     name: sanitizeText(`${action.label.toLowerCase()} ${target.name}`),
     description: sanitizeText(action.description),
     intent: { ui: 'act', actions: [action.id], on: [target] },

@@ -105,13 +105,13 @@ test('actions are offered by scope and system, and for several targets only if t
   expect(ids(['patroni1'])).toEqual([
     'container.restart',
     'container.stop',
-    'container.remove',
     'container.start',
-    'patroni.reinitialise',
     'patroni.setting',
     'patroni.rolling',
+    'patroni.reinitialise',
     'stack.pause',
     'stack.down',
+    'container.remove',
   ]);
   expect(ids(['patroni1', 'patroni2'])).not.toContain('patroni.reinitialise');
   expect(ids(['patroni1', 'patroni2'])).toContain('patroni.rolling');

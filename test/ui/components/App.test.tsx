@@ -69,12 +69,6 @@ test('a screen reader gets the panes from Ink, as text', async () => {
   expect(screen.raw()).not.toMatch(/\x1b\[2;1H/);
 });
 
-test('help begins with the keys of the selected row', async () => {
-  const { stdin, text } = await openApp();
-  stdin.write('3j?');
-  await expect.poll(text).toMatch(/Keys.*\n.*For patroni2.*\n.*r +Restart the container/);
-});
-
 test('a key opens a named dialog, and Esc closes it', async () => {
   const { stdin, text } = await openApp();
   stdin.write('L');

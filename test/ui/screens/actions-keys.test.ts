@@ -281,7 +281,8 @@ test('P reloads the profiles, and a long plan scrolls while the choices stay vis
   expect(actions.calls).toEqual(['refresh']);
   screen.type('mini\r');
   await screen.until(/› change to minimal/);
-  expect(screen.text()).toMatch(/more lines: PgDn/);
+  screen.type('\x1b[C');
+  expect(await screen.until(/request 1\. patroni1/)).toMatch(/more lines: PgDn/);
   screen.type('\x1b[6~\x1b[6~\x1b[6~\x1b[6~');
   await screen.until(/13\. wait until the verdict is ok/);
   expect(screen.text()).toMatch(/› change to minimal/);
@@ -297,7 +298,7 @@ test('the profile menu shows a loading message, and an error if the profiles can
   const reading = Promise.withResolvers<void>();
   const screen = await openScreen({ actions: { ...actions, refresh: () => reading.promise } });
   screen.type('P');
-  await screen.until(/loading the profiles/);
+  expect(await screen.until(/loading the profiles/)).not.toMatch(/no action/);
   reading.reject(new StackError('precondition', 'the containers have no Compose file label'));
   await screen.until(/the containers have no Compose file label/);
   expect(screen.text()).toMatch(/stack +Pause everything/);
@@ -531,6 +532,6 @@ test('no action can start while the engine is unreachable, even from a dialog th
   screen.type('\x1b');
   await screen.until((text) => !text.includes('› restart it'));
   screen.type('x');
-  await screen.until(/Restart +unavailable: the container engine/);
+  await screen.until(/Actions ── .*\n +the container engine did not answer/);
   expect(started(actions.calls)).toEqual([]);
 });

@@ -46,12 +46,7 @@ const situations: readonly Situation[] = [
     name: 'the action menu of a member',
     keys: '3jx',
     until: /Actions ── patroni2/,
-    facts: [
-      /container +Restart/,
-      /member +Reinitialise +(unavailable:|✖) the member is the leader/,
-      /Patroni +Edit a setting/,
-      /Start +(unavailable:|✖) /,
-    ],
+    facts: [/container +Restart/, /Patroni +Edit a setting/],
     golden: 'menu',
   },
   {
@@ -82,7 +77,7 @@ const situations: readonly Situation[] = [
     prepare: (actions) => actions.setPreview(settingPreview),
     keys: '3xedit set\rmax_connections=100\r',
     until: /› send it/,
-    facts: [/- +max_connections: 50/, /\+ +max_connections: 100/, /request +PATCH http/],
+    facts: [/- +max_connections: 50/, /\+ +max_connections: 100/, /→ commands/],
     golden: 'diff',
   },
   {

@@ -191,7 +191,7 @@ test('in read-only mode, the drill keys do nothing and are not shown anywhere', 
 });
 
 test('with drills enabled, their keys appear in the footer, the help and the command palette', async () => {
-  const screen = await openScreen({ size: [120, 70], drills: fakeDrills() });
+  const screen = await openScreen({ size: [120, 90], drills: fakeDrills() });
   expect(screen.text()).toMatch(/! drills/);
   screen.type('?');
   expect(await screen.until(/General/)).toMatch(/! +Choose a failure drill[\s\S]*H +Undo all[\s\S]*Drills/);

@@ -32,18 +32,20 @@ async function openWithDrills() {
   return { screen: await openScreen({ size: [120, 40], drills, actions: fakeActions() }), started: started.promise };
 }
 
-test('the drill menu starts at the selected member', async () => {
+test("the drill menu begins with the leader kill of the selected member's system", async () => {
   const { screen } = await openWithDrills();
-  screen.type('4!');
-  await screen.until(/SYSTEM.*\n.*Redis .* redis1 /);
+  screen.type('4j!');
+  await screen.until(/SYSTEM.*\n.*Redis +kill master +redis1 /);
 });
 
-test("a drill that is chosen in a member's menu asks for confirmation once it is planned", async () => {
-  const { screen } = await openWithDrills();
-  screen.type('3jxkill and hold\r');
-  await screen.until(/Type patroni2/);
-  screen.type('\x1b');
-  await screen.until((text) => !text.includes('Type patroni2'));
+test.each([
+  [undefined, ['patroni-leader-kill', 'redis-master-kill', 'etcd-leader-kill', 'patroni-leader-stop']],
+  ['sentinel3', ['redis-master-kill', 'patroni-leader-kill', 'etcd-leader-kill', 'hold-kill:sentinel3']],
+  ['etcd2', ['etcd-leader-kill', 'patroni-leader-kill', 'redis-master-kill', 'etcd-move-leader']],
+])('with %s selected, the leader kills precede the other drills', (member, first) => {
+  const ids = plans(viewOf(), member).map(({ drill }) => drill.id);
+  expect(ids.slice(0, 4)).toEqual(first);
+  expect(ids).toEqual([...new Set(ids)]);
 });
 
 test("a fault is held from a member's row, shows in other views, and H releases it", async () => {

@@ -97,7 +97,7 @@ test('help lists the keys and can be searched', async () => {
 test('help opened from a log lists the log keys first', async () => {
   const screen = await openScreen({ logs: fakeLogs() });
   screen.type('?');
-  expect(await screen.until(/General/)).toMatch(/Keys ─.*\n.*For etcd1[\s\S]*General/);
+  expect(await screen.until(/General/)).toMatch(/Keys ─.*\n.*Daily keys[\s\S]*General/);
   screen.type('?l');
   await screen.until(/Logs ──/);
   screen.type('?');

@@ -21,7 +21,8 @@ async function setMaxConnections(terminal: PtyTerminal, before: number, after: n
   terminal.press(`max_connections = ${after}`);
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`- +max_connections: ${before}\\s+\\+ +max_connections: ${after}\\s`), 30_000);
-  expect(terminal.screen()).toMatch(/request +PATCH \/config/);
+  terminal.press('→');
+  await terminal.waitFor(/request +PATCH \/config/);
   expect(await confirmAction(terminal, 'apply')).toMatch(new RegExp(`✔ Done after .*: max_connections is ${after};`));
 }
 

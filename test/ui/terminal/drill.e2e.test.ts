@@ -98,12 +98,14 @@ test('Ctrl+C during a drill heals the fault, restores the terminal and exits wit
   expect(await findDrillLeftovers()).toEqual([]);
 });
 
-/** Selects a Patroni member, and holds a fault from its menu. */
+/** Selects a Patroni member, and holds a fault from the drill menu. */
 async function holdFault(terminal: PtyTerminal, fault: string, member: string): Promise<void> {
-  terminal.press(`g${'j'.repeat(Number(member.at(-1)) - 1)}x`);
-  await terminal.waitFor(new RegExp(`Actions ── ${member}`));
-  terminal.press(`${fault} and hold`);
-  await terminal.waitFor(new RegExp(`: ${fault} and hold▏`));
+  terminal.press(`g${'j'.repeat(Number(member.at(-1)) - 1)}!`);
+  await terminal.waitFor(/Failure drills ── \d+ drills/);
+  terminal.press(`/hold-${fault}`);
+  await terminal.waitFor(new RegExp(`── hold-${fault}:${member} ─`));
+  terminal.press('Enter');
+  await terminal.waitFor(/\byes │/, 15_000);
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`Type ${member} and press Enter`), 45_000);
   terminal.press(member);

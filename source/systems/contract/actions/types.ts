@@ -37,6 +37,8 @@ export type ActionPrompt = {
   /** Example input. */
   readonly hint: string;
   readonly initial: string;
+  /** Returns a text to begin with instead of `initial`, at the moment when the prompt opens. */
+  readonly suggest?: (stack: string) => string;
 };
 
 /** An option in the confirmation dialog. Enter selects the first one. Only the action interprets the id. */

@@ -17,6 +17,7 @@ import { isRestorableName } from '../backup/restore-selection.ts';
 import { prepareLibpqClient } from '../local-client.ts';
 import type { PostgresSystem } from '../servers.ts';
 import { buildDumpArgv, dumpLeaderToFile, startDumpInContainer } from './backup-dump.ts';
+import { suggestBackupName } from './backup-names.ts';
 import { findPostgresPrimary, isPrimaryWithoutContainer, waitForPrimary } from './primary.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
@@ -114,7 +115,12 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
   system: system.name,
   danger: 'safe',
   acceptsMultiple: false,
-  prompt: { label: 'File', hint: 'backup.sql, or backup.sql.gz to compress it', initial: '' },
+  prompt: {
+    label: 'File',
+    hint: 'A name that ends in .gz is compressed. Ctrl+U clears the name.',
+    initial: '',
+    suggest: suggestBackupName,
+  },
   unavailable: (_target, state) => backupUnavailableReason(system, state),
   async preview({ stackState, input, dependencies }) {
     if (input.trim() === '') return refusedPreview('enter a file name');
@@ -136,6 +142,7 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
     return createActionPreview({
       effects: [
         `The backup is read from ${leader}, which keeps serving clients without blocking them.`,
+        `It is saved as ${path}.`,
         backupScopeNote,
         ...(localPlan === null ? [] : describeOmissions(localPlan)),
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),

@@ -29,7 +29,7 @@ export async function waitForPrimary(
   if (cluster === null)
     throw new StackError(
       'precondition.no-patroni',
-      `cannot find the primary: "${dependencies.project}" has no ${title}`,
+      `cannot find the primary: no PostgreSQL server is running in "${dependencies.project}"; if it is stopped, start it first`,
     );
   if (cluster.leader === null)
     throw new StackError(

@@ -34,6 +34,7 @@ import {
 } from '../backup/restore-server.ts';
 import type { PostgresSystem } from '../servers.ts';
 import { backupUnavailableReason } from './backup.ts';
+import { findNewestBackup } from './backup-names.ts';
 import { findPostgresPrimary, isPrimaryWithoutContainer, postgresExecTargets } from './primary.ts';
 import { describeRestoreByHand } from './restore-by-hand.ts';
 import { describeRestore, listInReplacedDatabases, listRestoredNames } from './restore-effects.ts';
@@ -171,7 +172,12 @@ export const createRestoreAction = (
   system: system.name,
   danger: 'destroys',
   acceptsMultiple: false,
-  prompt: { label: 'File', hint: 'backup.sql or backup.sql.gz, created by paws-top or pg_dumpall', initial: '' },
+  prompt: {
+    label: 'File',
+    hint: 'backup.sql or backup.sql.gz, created by paws-top or pg_dumpall. Ctrl+U clears the name.',
+    initial: '',
+    suggest: findNewestBackup,
+  },
   needs: 'exec',
   unavailable(_target, state) {
     const reason = backupUnavailableReason(system, state);

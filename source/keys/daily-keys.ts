@@ -1,0 +1,21 @@
+/** The bindings with which the help page begins. They fit one screen of 80×24, and each text fits one line at 60 columns. */
+export const dailyKeys: readonly { readonly id: string; readonly help: string }[] = [
+  { id: 'pane.next', help: 'Go to the next pane' },
+  { id: 'list.open', help: 'Show the details of the row' },
+  { id: 'list.logs', help: 'Show its logs' },
+  { id: 'list.filter', help: 'Filter the rows, or search this list' },
+  { id: 'screen.finding', help: "Show a problem's cause and fix" },
+  { id: 'list.actions', help: 'Show the actions for the row' },
+  { id: 'list.restart', help: 'Restart the container' },
+  { id: 'list.stop', help: 'Stop or start the container' },
+  { id: 'list.rebuild', help: 'Rebuild the service' },
+  { id: 'list.shell', help: 'Open a shell in the container' },
+  { id: 'list.console', help: 'Open psql, redis-cli or etcdctl' },
+  { id: 'list.up-project', help: 'Start the project' },
+  { id: 'list.apply', help: "Apply the Compose files' changes" },
+  { id: 'stack.profiles', help: 'Switch profiles, or take it all down' },
+  { id: 'drill.menu', help: 'Run a failure drill' },
+  { id: 'screen.palette', help: 'Search for any command by name' },
+  { id: 'screen.back', help: 'Go back' },
+  { id: 'screen.quit', help: 'Close the view, or quit' },
+];
