@@ -118,7 +118,7 @@ test('the timeline names a setting that the new leader lacks, once', async () =>
     ['redis2', '0'],
     ['redis2', '0'],
   ] as const) {
-    const server = await startRedis(([, , name]) => (name === 'timeout' ? [name, timeout] : []));
+    const server = await startRedis(([command]) => (command?.toLowerCase() === 'config' ? ['timeout', timeout] : []));
     onTestFinished(() => server.close());
     const member = { system: 'redis' as const, name: master, container: master, aliases: [] };
     await read({

@@ -132,7 +132,7 @@ test.each([60, 120])('at %i columns, the header says STARTING from u until the s
   screen.show(viewOf(allStarting));
   expect(await screen.until(/are starting/)).not.toMatch(/[✖▲]|failing|fix/);
   screen.show(viewOf(change(h.starting('backend'))));
-  await screen.until(/^ … STARTING .*waiting for backend /);
+  await screen.until(/^ … STARTING .*waiting for backend\b/);
   screen.show(viewOf(change(h.stopped('backend', 1, 500))));
   await screen.until(/^ ▲ DEGRADED/);
 

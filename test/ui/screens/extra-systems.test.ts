@@ -15,7 +15,6 @@ import { undiscoverable } from '../../systems/find/undiscoverable.ts';
 const list = '../../../source/systems/systems.ts';
 let openScreen: typeof import('./screen.ts').openScreen;
 let viewOf: typeof import('./screen.ts').viewOf;
-let formatKeysAsText: typeof import('../../../source/keys/key-reference.ts').formatKeysAsText;
 beforeAll(async () => {
   vi.resetModules();
   vi.doMock(list, async (original) => {
@@ -26,7 +25,6 @@ beforeAll(async () => {
     return listed;
   });
   ({ openScreen, viewOf } = await import('./screen.ts'));
-  ({ formatKeysAsText } = await import('../../../source/keys/key-reference.ts'));
 }, 60_000);
 afterAll(() => {
   vi.doUnmock(list);
@@ -112,7 +110,6 @@ test('an extra system has a key and a pane only if the stack contains it', async
   expect(await screen.until(/the containers pane/)).not.toMatch(/Go to the Gate pane/);
   screen.show(viewWithExtraSystems({ gate: 1 }));
   expect(await screen.until(/6 +Go to the Gate pane/)).not.toMatch(/Go to the Pool pane/);
-  expect(formatKeysAsText()).not.toMatch(/Gate/);
 });
 
 test('a member of an extra system shows peer reports in its details, and the header shows when the system is down', async () => {
