@@ -83,12 +83,14 @@ test('problems too destructive for the included stack are found on a misconfigur
   await injectEtcdProblems();
   const { diagnosis } = await examineUntil(misconfigured, ({ found }) => {
     const checks = [
-      ...['etcd.clusters', 'etcd.even-voters', 'etcd.learner', 'etcd.space', 'etcd.term-churn'],
+      ...['etcd.even-voters', 'etcd.learner', 'etcd.space', 'etcd.term-churn'],
       ...['redis.masterauth', 'redis.persistence', 'redis.requirepass'],
       ...['sentinel.auth-pass', 'sentinel.config-file-mount', 'sentinel.config-lost', 'sentinel.even-voters'],
       ...['sentinel.few', 'sentinel.quorum', 'sentinel.timings'],
     ];
     expect(checks.filter((check) => found(check).length === 0).join()).toBe('');
+    // Nothing uses the two etcd clusters as one.
+    expect(found('etcd.clusters')).toEqual([]);
     expect(['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found)).toEqual([
       [expect.stringMatching(`^${misconfigured}-loop-1: .* cannot resolve`)],
       expect.arrayContaining([
