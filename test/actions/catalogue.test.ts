@@ -91,8 +91,8 @@ test('each action has a unique id, a label of at most three words and a short de
 
 test('exactly the irreversible actions are marked as destructive', () => {
   const destroying = catalogue.filter(({ danger }) => danger === 'destroys').map(({ id }) => id);
-  expect(destroying).toEqual([
-    ...['container.remove', 'patroni.reinitialise', 'patroni.restore', 'etcd.rejoin', 'postgres.restore', 'stack.down'],
+  expect(destroying.toSorted()).toEqual([
+    ...['container.remove', 'etcd.rejoin', 'patroni.reinitialise', 'patroni.restore', 'postgres.restore', 'stack.down'],
   ]);
 });
 

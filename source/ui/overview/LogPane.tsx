@@ -47,7 +47,7 @@ export function LogPane(props: LogPaneProps) {
 
   const title = buildTitle(container === null ? null : (names[0] ?? container), excerpt, view);
   const hint = container !== null && state.pane === 'containers' ? 'Esc all services' : null;
-  const corner = hidesRoutine ? "without the members' routine lines" : hint;
+  const corner = hidesRoutine ? 'routine lines hidden' : hint;
   return <Frame title={title} corner={corner === null ? [] : [span(corner, 'faint')]} edge="faint" rows={rows} />;
 }
 

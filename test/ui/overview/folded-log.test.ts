@@ -71,7 +71,7 @@ test("the pane leaves out the members' routine lines, unless one is selected, an
   writeHeartbeats(12);
   const services = { openLogFeed: async () => feed, describe: async () => [], findHost: () => null };
   const screen = await openScreen({ view, services });
-  const all = await screen.until(/without the members' routine lines.*\n.*listening.*\n.*patroni2 +W Loop time/);
+  const all = await screen.until(/routine lines hidden.*\n.*listening.*\n.*patroni2 +W Loop time/);
   expect(all).not.toContain('no action');
 
   screen.type('3');
