@@ -26,11 +26,11 @@ const isUnchangedFrom = (before: string) => (screen: string) => {
 };
 
 /** Returns the report for a click or wheel step (64 up, 65 down) at the first occurrence of the text. */
-function mouseAt(terminal: PtyTerminal, text: string, button = 0): string {
+function mouseAt(terminal: PtyTerminal, text: RegExp, button = 0): string {
   const lines = terminal.screen().split('\n');
-  const row = lines.findIndex((line) => line.includes(text));
+  const row = lines.findIndex((line) => text.test(line));
   expect(row, `${text} is on the screen`).toBeGreaterThan(0);
-  const place = `${button};${(lines[row]?.indexOf(text) ?? 0) + 1};${row + 1}`;
+  const place = `${button};${(lines[row]?.search(text) ?? 0) + 1};${row + 1}`;
   return button === 0 ? `\x1b[<${place}M\x1b[<${place}m` : `\x1b[<${place}M`;
 }
 
@@ -52,14 +52,14 @@ test.each([
 test('clicks select and the wheel scrolls, whether reports arrive whole, split or mixed with keys', async () => {
   const terminal = await startReplay();
   const before = terminal.screen();
-  terminal.press(`${mouseAt(terminal, 'etcd3     follower')}\r`);
+  terminal.press(`${mouseAt(terminal, /etcd3 +follower/)}\r`);
   await terminal.waitFor(/etcd3 ── /);
-  terminal.press(mouseAt(terminal, 'etcd3 ── ', 65));
+  terminal.press(mouseAt(terminal, /etcd3 ── /, 65));
   await terminal.waitFor(/─ 4–\d+ of \d+/);
   terminal.press('Esc');
   await terminal.waitFor(isUnchangedFrom(before));
-  const [click = '', ...rest] = mouseAt(terminal, 'patroni2    replica').match(/.{1,4}/gs) ?? [];
-  for (const piece of [click, ...rest, mouseAt(terminal, 'patroni2    replica', 65), '\r']) {
+  const [click = '', ...rest] = mouseAt(terminal, /patroni2 +replica/).match(/.{1,4}/gs) ?? [];
+  for (const piece of [click, ...rest, mouseAt(terminal, /patroni2 +replica/, 65), '\r']) {
     terminal.press(piece);
     await new Promise((resolve) => setImmediate(resolve));
   }
