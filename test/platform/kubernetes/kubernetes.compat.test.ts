@@ -46,7 +46,7 @@ describe('the included stack on three nodes', { timeout: 400_000 }, () => {
     screen.press('3');
     screen.press('l');
     // The overview shows such lines too.
-    await screen.waitFor(/Logs ── patroni-0.*patroni-0 +no action/s, 30_000);
+    await screen.waitFor(/Logs ── patroni-0.*patroni-0 +(×\d+ )?no action/s, 30_000);
     screen.press('Esc');
     await screen.waitFor(/sync standby/);
     screen.press('E');
