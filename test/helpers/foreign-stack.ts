@@ -28,7 +28,12 @@ export function defineForeignStack(project: string, files: Files) {
     return (await execa('docker', ['compose', '--project-name', project, ...args], options)).stdout;
   }
 
-  const down = () => compose('down', '--volumes', '--remove-orphans', '--timeout', '0');
+  async function down(): Promise<void> {
+    await compose('down', '--volumes', '--remove-orphans', '--timeout', '0').catch(async (error: unknown) => {
+      // Docker can miscount endpoints, and then keeps an empty network until it restarts (moby/moby#42119).
+      if (!String(error).includes('has active endpoints') || (await hasLeftovers())) throw error;
+    });
+  }
 
   /** Whether a killed run left containers. Throws if the name belongs to a project that no test started. */
   async function hasLeftovers(): Promise<boolean> {

@@ -11,7 +11,6 @@ import { hasJournalEntries } from '../../journal/leftovers.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { shareTypedPasswords } from '../../systems/find/typed-passwords.ts';
 import { describeReportSettings, type ReportFlags, type ReportQuestion, signOfLifeMs } from './ask-screen.ts';
-import { findDifferentInput } from './same-input.ts';
 import type { FormattedReport } from './status.ts';
 
 type Options = {
@@ -81,6 +80,8 @@ async function findObstacle(question: ReportQuestion, { monitor, flags, env, sel
 
   const ids = new Set(view.snapshot.containers.map(({ id }) => id));
   const containers = monitor.readPlatform()?.details.filter(({ container }) => ids.has(container.id)) ?? [];
+  // It needs the YAML parser, which most screens never load.
+  const { findDifferentInput } = await import('./same-input.ts');
   return findDifferentInput(containers, { env, folder: process.cwd() }, question);
 }
 
