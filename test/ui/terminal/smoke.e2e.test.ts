@@ -123,7 +123,9 @@ test('the screen shows every member with its role, redraws after each resize, an
   terminal.resize(80, 24);
   await terminal.waitFor((screen) => hasEverySystem(screen) && isTidy(screen, 24));
   terminal.resize(60, 15);
-  await terminal.waitFor((screen) => /leader etcd\d.*leader patroni\d.*master redis\d/s.test(screen) && isTidy(screen, 15));
+  await terminal.waitFor(
+    (screen) => /leader etcd\d.*leader patroni\d.*master redis\d/s.test(screen) && isTidy(screen, 15),
+  );
   terminal.resize(50, 10);
   await terminal.waitFor((screen) => /60\s?[×x]\s?15/.test(screen) && !/[╭╰]|etcd1/.test(screen));
   terminal.resize(120, 40);
