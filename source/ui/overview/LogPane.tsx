@@ -43,7 +43,7 @@ export function LogPane(props: LogPaneProps) {
     span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
   ]);
   const hidesRoutine = listQuietContainers(props).length > 0;
-  if (rows.length === 0) rows.push([span(hidesRoutine ? 'nothing to report' : 'no log lines yet', 'faint')]);
+  if (rows.length === 0) rows.push([span(hidesRoutine ? 'no other log lines yet' : 'no log lines yet', 'faint')]);
 
   const title = buildTitle(container === null ? null : (names[0] ?? container), excerpt, view);
   const hint = container !== null && state.pane === 'containers' ? 'Esc all services' : null;
