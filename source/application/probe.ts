@@ -351,26 +351,29 @@ function findExcuse(failing: Interval, { isStopped, databaseOutages = [] }: Dril
 }
 
 /**
- * An outage of a database is unnoticed if at least this number, and this share, of the checks during it succeed. The
- * share allows for a check that outlasts the outage, and for a stray timeout. A check counts only if it took less than
- * `maxPartOfOutage`, because a slower one may have been waiting for the database.
+ * A check is *held up* if it takes this part of an outage longer than usual, because it may have been waiting for the
+ * database. In a long outage, a stray timeout proves nothing if this number, and this share, of the checks succeed promptly.
  */
-const unnoticed = { minChecks: 3, minShare: 0.8, maxPartOfOutage: 0.25 };
+const unnoticed = { partOfOutage: 0.25, minChecks: 3, minShare: 0.8 };
 
-/** Reports checks that succeeded promptly while the database was down, which shows that they do not depend on it. */
+/** Reports an outage of the database that the checks did not notice, so that nothing shows that they depend on it. */
 function findUnnoticedOutage({ samples, writer, findings }: MeasuredApp, times: DrillTimes): AppObservations {
+  const { databaseOutages = [], totalOutages = databaseOutages, injectedAt } = times;
+  const usualMs = median(listDurations(samples().filter(({ endedAt }) => endedAt < injectedAt))) ?? 0;
+
   function isUnnoticed({ start, end }: Interval): boolean {
-    const sent = samples().filter(({ at }) => at > start && at < end);
-    const maxCheckMs = unnoticed.maxPartOfOutage * (end - start);
-    const prompt = sent.filter(({ at, endedAt }) => endedAt < end && endedAt - at < maxCheckMs);
-    const succeeded = prompt.filter(({ failure }) => failure === null).length;
+    const isHeldUp = ({ at, endedAt }: AppCheckSample): boolean =>
+      at < end && endedAt - at >= usualMs + unnoticed.partOfOutage * (end - start);
+    // A check after the outage may be the first to meet a broken connection.
+    const later = samples().filter(({ endedAt }) => endedAt > start);
+    if (!later.some((check) => check.failure !== null || isHeldUp(check))) return true;
     // Much of a short outage may be the reconnection of our own client, so one affected check is enough there.
-    const isAffected = sent.some(({ at, endedAt, failure }) => failure !== null || endedAt - at >= maxCheckMs);
-    if (end - start <= outageThresholdMs && isAffected) return false;
+    if (end - start <= outageThresholdMs) return false;
+    const sent = later.filter(({ at }) => at > start && at < end);
+    const succeeded = sent.filter((check) => check.failure === null && check.endedAt < end && !isHeldUp(check)).length;
     return succeeded >= unnoticed.minChecks && succeeded >= unnoticed.minShare * sent.length;
   }
 
-  const { databaseOutages = [], totalOutages = databaseOutages, injectedAt } = times;
   const all = totalOutages.filter((outage) => outage.end > injectedAt);
   const long = all.filter((outage) => lengthOf(outage) > outageThresholdMs);
   const outages = long.length > 0 ? long : all.toSorted((a, b) => lengthOf(b) - lengthOf(a)).slice(0, 1);

@@ -49,10 +49,12 @@ test.each<readonly [string, Parameters<typeof drill>[0], string, object]>([
   expect(await drill(fails)).toMatchObject({ verdict, apps: [app] });
 });
 
-test.each<readonly [string, (ms: number) => boolean, string | undefined]>([
-  ['never fails', () => false, 'unaffected'],
-  ['fails once', (ms) => ms === 1_100, undefined],
-])('in an outage of half a second, a check that %s', async (_, fails, unproven) => {
+test.each<readonly [number, string, (ms: number) => boolean, string | undefined]>([
+  [550, 'never fails', () => false, 'unaffected'],
+  [550, 'fails once', (ms) => ms === 1_100, undefined],
+  [30, 'never fails', () => false, 'unaffected'],
+  [30, 'fails just afterwards', (ms) => ms === 1_100, undefined],
+])('in an outage of %i ms, a check that %s', async (outageMs, _, fails, unproven) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const injectedAt = performance.now();
@@ -62,9 +64,21 @@ test.each<readonly [string, (ms: number) => boolean, string | undefined]>([
   await vi.advanceTimersByTimeAsync(5_000);
   await Promise.all([endAppChecks([probe], signal), vi.advanceTimersByTimeAsync(10_000)]);
 
-  const outage = { start: injectedAt + 1_050, end: injectedAt + 1_600 };
+  const outage = { start: injectedAt + 1_050, end: injectedAt + 1_050 + outageMs };
   const result = measureAppDowntime(probe, { injectedAt, writableAt: outage.end, databaseOutages: [outage] });
   expect(result.unproven).toBe(unproven);
+});
+
+test.each([
+  [700, 'unaffected'],
+  [1_900, undefined],
+])('a check that usually takes 700 ms, and %i ms in an outage of 2 s', (duringMs, unproven) => {
+  const samples = Array.from({ length: 12 }, (_, index) => {
+    const at = index * 2_000;
+    return { at, endedAt: at + (index === 4 ? duringMs : 700), failure: null };
+  });
+  const times = { injectedAt: 7_900, writableAt: 9_900, databaseOutages: [{ start: 7_900, end: 9_900 }] };
+  expect(measureAppDowntime({ name: 'app', samples: () => samples }, times).unproven).toBe(unproven);
 });
 
 test('a Python application that does not recover gets a lower bound, and advice for Python', async () => {
