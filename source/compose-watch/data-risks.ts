@@ -27,12 +27,18 @@ type RiskQuery = {
 };
 
 /** Each of the `exclusions` completes "Does not watch" or "cannot watch". */
-export type SafeWatch = { readonly watched: Services; readonly exclusions: readonly string[] };
+export type SafeWatch = {
+  readonly watched: Services;
+  readonly exclusions: readonly string[];
+  /** A rebuild may replace a server, which keeps its data only as long as its image and its files stay the same. */
+  readonly replacesServer: boolean;
+};
 
 const fixes: Readonly<Record<Cause, (name: string) => string>> = {
   rule: (name) => `remove the rebuild and restart rules of ${name}, and apply its edits with \`paws-top up . --build\``,
   image: (name) => `give ${name} an image that no watched service builds`,
   pull: (name) => `remove the pull_policy of ${name}, or pin its image with a digest`,
+  restart: (name) => `remove \`restart: true\` from the depends_on of ${name}`,
   'side-effect': (name) => `apply any edit of ${name} with \`paws-top up .\`, or keep its data on persistent storage`,
 };
 
@@ -53,7 +59,8 @@ export async function selectSafeServices(candidates: Services, query: RiskQuery)
     excludedByRisk.set(text, [...(excludedByRisk.get(text) ?? []), candidate.name]);
   }
   const exclusions = [...excludedByRisk].map(([text, names]) => `${formatFullList(names)}, because ${text}`);
-  return { watched, exclusions };
+  const replacesServer = reachOf(watched).some((reach) => isAtRisk({ ...reach, followsEdit: true }, change, storage));
+  return { watched, exclusions, replacesServer };
 }
 
 function describeRisk({ service: { name }, disruption, cause }: Reach): string {

@@ -31,6 +31,8 @@ export type WatchPlan = {
   readonly catchUp: PreparedChange | null;
   /** Identifies the files that the guard has judged. */
   readonly fileTimes: FileTimes;
+  /** Whether the guard must be asked again before a rebuild, which could now replace more than it has accepted. */
+  readonly needsNewCheck: () => Promise<boolean>;
   /** Sentences on what the user would not expect. */
   readonly notices: readonly string[];
 };
@@ -88,7 +90,7 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
   const selection = selectServices(facts, request);
   const behaviour = describeBehaviour(pending, version, await readDeprecatedActions(pending, supported));
   const listLoaded = (named: Services): Services => [...new Set([...named, ...selection.dependenciesOf(named)])];
-  const { watched, exclusions } = await selectSafeServices(supported, {
+  const { watched, exclusions, replacesServer } = await selectSafeServices(supported, {
     change: pending,
     openDependencies,
     reachOf: (named) => listReached(listLoaded(named), behaviour),
@@ -117,17 +119,28 @@ export async function planWatch(query: WatchQuery): Promise<WatchPlan | null> {
     ...(rebuild === null ? [] : await assertGuardAccepts(rebuild, query, 'keep that data in a volume first')),
   ]);
 
+  const dependencies = converged.filter((service) => !built.includes(service));
   const { input, profiles, services } = createCall({ facts, request, selection }, 'start', [], watched);
   return {
     call: { input: pending.inputs[input] as ComposeInput, profiles, services },
     catchUp,
     fileTimes: pending.launch.fileTimes,
+    needsNewCheck: async () => replacesServer || hasImageChanged(dependencies, pending),
     notices: [
       ...exclusions.map((text) => `Does not watch ${text}.`),
       ...warnings,
       ...listNotices({ declaring, supported, watched, converged }),
     ],
   };
+}
+
+/** Whether the image of one of these services has been pulled or built again since the plan was made. */
+async function hasImageChanged(named: Services, { engine, services }: PreparedChange): Promise<boolean> {
+  const changes = named.map(async ({ name, image }) => {
+    const planned = services.find(({ declared }) => declared.name === name)?.image;
+    return (await engine.platform.inspectImage?.(image.name))?.id !== planned?.id;
+  });
+  return (await Promise.all(changes)).includes(true);
 }
 
 function listActions({ services }: PreparedChange, name: string): readonly string[] {

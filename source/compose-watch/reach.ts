@@ -10,9 +10,10 @@ import type { LaterChange } from '../guard/later-loss.ts';
 
 /**
  * Why a save affects a service. `rule`: it has a rebuild or restart rule. `image`: a watched service builds its image.
- * `pull`: a rebuild may pull another image for its tag. `side-effect`: another service's rebuild or restart includes it.
+ * `pull`: a rebuild may pull another image for its tag. `restart`: it restarts with a service that it depends on.
+ * `side-effect`: another service's rebuild replaces it.
  */
-export type Cause = 'rule' | 'image' | 'pull' | 'side-effect';
+export type Cause = 'rule' | 'image' | 'pull' | 'restart' | 'side-effect';
 export type Reach = LaterChange & { readonly service: ServiceFacts; readonly cause: Cause };
 
 export type WatchBehaviour = {
@@ -63,6 +64,7 @@ export function listReached(loaded: readonly ServiceFacts[], behaviour: WatchBeh
 
   function findCause(service: ServiceFacts): Cause {
     if (rebuilt.includes(service) || restarted.includes(service)) return 'rule';
+    if (!replaced.has(service)) return 'restart';
     if (!outdated.includes(service)) return 'side-effect';
     if (sharesImage(service)) return 'image';
     return pullsAgain(service) ? 'pull' : 'side-effect';

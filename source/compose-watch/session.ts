@@ -183,13 +183,14 @@ export class WatchSession {
   }
 
   /** Follows Compose's replacements, and suspends it during other changes. Returns when the watch must begin anew. */
-  async #superviseCompose(engine: ProjectEngine, watch: WatchProcess, { call }: WatchPlan): Promise<void> {
+  async #superviseCompose(engine: ProjectEngine, watch: WatchProcess, plan: WatchPlan): Promise<void> {
+    const { call } = plan;
     for (;;) {
       this.#tickInterrupter = new AbortController();
       this.#setState('watching');
       this.#stopping.signal.throwIfAborted();
       watch.assertRunning();
-      if (await this.#isBuildOutdated(engine)) return;
+      if (await this.#isBuildOutdated(engine, plan)) return;
       if (this.activities.listServices('replacing').length > 0) {
         await this.#followReplacement(engine, watch);
         // The new containers do not show which of their values an earlier shell set.
@@ -218,13 +219,14 @@ export class WatchSession {
   /**
    * Checks, once for each build that Compose begins, whether another program such as `docker compose up` has replaced
    * containers. Compose's rebuild would undo that change, because it uses the files as they were when the watch began.
+   * A rebuild that the guard has not accepted is ended too, and the new watch makes it under the guard.
    */
-  async #isBuildOutdated(engine: ProjectEngine): Promise<boolean> {
+  async #isBuildOutdated(engine: ProjectEngine, plan: WatchPlan): Promise<boolean> {
     if (!this.#hasUncheckedBuild) return false;
     this.#hasUncheckedBuild = false;
-    const haveChanged = await this.#haveContainersChanged(engine);
+    const answers = await Promise.all([this.#haveContainersChanged(engine), plan.needsNewCheck()]);
     // Once the build has ended, the new containers may be Compose's own.
-    return haveChanged && this.activities.listServices('replacing').length === 0;
+    return answers.includes(true) && this.activities.listServices('replacing').length === 0;
   }
 
   /**

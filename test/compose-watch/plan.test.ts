@@ -159,11 +159,11 @@ test.each<[string, Service, Situation]>([
 });
 
 test.each<[string, string, boolean, string]>([
-  ['restarts with it', 'sync+restart', true, '5.5.0'],
-  ['is replaced with it by an old Compose', 'rebuild', false, '2.26.1'],
-])('a service is not watched together with a volatile server that %s', async (_, action, restarts, version) => {
+  ['restarts with it, and may then read edited files', 'sync+restart', true, '5.5.0'],
+  ['has no volume, and is replaced with it by an old Compose', 'rebuild', false, '2.26.1'],
+])('a service is not watched together with a server that %s', async (_, action, restarts, version) => {
   const proxy: Service = { definition: watching(action), argv: ['node', 'proxy.js'] };
-  const db = volatile({ ...stock, ...needing('proxy', restarts) });
+  const db = (restarts ? durable : volatile)({ ...stock, ...needing('proxy', restarts) });
   const synced = { ...api, definition: { ...watching('sync'), ...needing('db') } };
   // Compose loads no dependents of the proxy, so only watching api brings the server in.
   expect((await plan({ api: synced, db, proxy }, { version, named: ['proxy'] }))?.call.services).toEqual(['proxy']);
@@ -185,6 +185,18 @@ test.each<[string, Service, Situation]>([
   const planned = await plan({ api, db }, situation);
   expect(planned?.call.services).toContain('api');
   expect(planned?.notices).toEqual([]);
+});
+
+test("a rebuild is checked again if it may replace a server, or after a pull of the server's image", async () => {
+  expect(await (await plan({ api, db: durable(built) }, { version: '2.26.1' }))?.needsNewCheck()).toBe(true);
+
+  const ids: Record<string, string> = { test: 'old', 'paws-api': 'old' };
+  const inspectImage = async (name: string) => ({ id: ids[name] ?? name, volumes: [], env: {} });
+  const planned = await plan({ api, db: durable(stock) }, { platform: { inspectImage } });
+  ids['paws-api'] = 'new';
+  expect(await planned?.needsNewCheck()).toBe(false);
+  ids.test = 'new';
+  expect(await planned?.needsNewCheck()).toBe(true);
 });
 
 test('nothing is watched while the engine does not tell where a restarted container keeps its files', async () => {
