@@ -30,9 +30,7 @@ export async function listLiveContainers(
   sources: readonly Source[],
 ): Promise<readonly LiveContainer[]> {
   const live = services.flatMap(({ name, details }) =>
-    details !== null && ['running', 'paused', 'restarting'].includes(details.container.state)
-      ? [{ name, details }]
-      : [],
+    details !== null && isLive(details) ? [{ name, details }] : [],
   );
   const hasMembers = live.some(({ details }) => findSystem(details) !== undefined);
   // `dependencies.access` would leave out the clusters that `--cluster` does not name.
@@ -48,6 +46,23 @@ export async function listLiveContainers(
     }))
     .filter(({ details, writes }) => writes || !details.origin.isOneOff)
     .toSorted((a, b) => (a.details.lastStartAt ?? 0) - (b.details.lastStartAt ?? 0));
+}
+
+const isLive = ({ container }: ContainerDetails): boolean =>
+  ['running', 'paused', 'restarting'].includes(container.state);
+
+/** Whether a container that could write to the files has started since the `planned` ones were listed, or one has stopped. */
+export async function haveLiveContainersChanged(
+  dependencies: ActionDependencies,
+  planned: readonly Service[],
+): Promise<boolean> {
+  const summarise = (all: readonly ContainerDetails[]): string =>
+    all
+      .filter(isLive)
+      .map(({ container }) => container.id)
+      .sort()
+      .join();
+  return summarise(await dependencies.containers()) !== summarise(planned.flatMap(({ details }) => details ?? []));
 }
 
 export const isRunning = ({ details }: LiveContainer): boolean => details.container.state === 'running';

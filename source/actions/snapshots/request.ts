@@ -2,7 +2,8 @@
 import { StackError } from '../../base/errors.ts';
 import { formatAge, formatBytes } from '../../base/format.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
-import type { SnapshotContext } from './halt.ts';
+import { createOutdatedError } from '../project/execute.ts';
+import { haveLiveContainersChanged, type SnapshotContext } from './halt.ts';
 import { assertValidName, createName } from './names.ts';
 import { planStop } from './restart.ts';
 import { planRestore, restoreSnapshot } from './restore.ts';
@@ -64,6 +65,13 @@ export async function planSnapshotChange(
   const survey = await surveyProject(dependencies);
   // A new default name is free, so the list need not be read.
   const listing = name === undefined ? [] : listSnapshots(dependencies, signal, survey.images);
+  /** The user, or the undo of an interrupted change, may start the project between the plan and the lock. */
+  const runIfCurrent = <T>(context: SnapshotContext, what: string, change: () => Promise<T>): Promise<T> =>
+    withSnapshotLock(context, what, async () => {
+      if (await haveLiveContainersChanged(context.dependencies, survey.services)) throw createOutdatedError();
+      return change();
+    });
+
   if (verb === 'save') {
     const planning = planSave(dependencies, survey).then(async (saved) => ({
       ...saved,
@@ -78,7 +86,7 @@ export async function planSnapshotChange(
       needsConsent: replaces || plan.stop !== null,
       async run(context) {
         const naming = { name: name ?? createName(plan.branch), kind: 'manual' } as const;
-        const snapshot = await withSnapshotLock(context, 'snapshot', () => saveSnapshot(context, plan, naming));
+        const snapshot = await runIfCurrent(context, 'snapshot', () => saveSnapshot(context, plan, naming));
         return { text: describeSaved(snapshot), snapshot };
       },
     };
@@ -88,8 +96,7 @@ export async function planSnapshotChange(
   const snapshot = findSnapshot(snapshots, name ?? '', dependencies.project);
   if (verb === 'restore') {
     const plan = await planRestore(dependencies, snapshot, survey);
-    const run = (context: SnapshotContext) =>
-      withSnapshotLock(context, 'restore', () => restoreSnapshot(context, plan));
+    const run = (context: SnapshotContext) => runIfCurrent(context, 'restore', () => restoreSnapshot(context, plan));
     return {
       effects: plan.effects,
       needsConsent: true,

@@ -22,7 +22,14 @@ import {
   setUndo,
   withStore,
 } from './store.ts';
-import { findMajorVersion, nameAnonymousVolume, type Service, type Survey, surveyProject } from './survey.ts';
+import {
+  findMajorVersion,
+  nameAnonymousVolume,
+  type Service,
+  type Survey,
+  surveyProject,
+  unreadServices,
+} from './survey.ts';
 
 /** These snapshots have only the data that a start would overwrite. After a restore, the user must choose how to start. */
 const startAdviceByKind: Partial<Record<SavedSnapshot['kind'], string>> = {
@@ -86,8 +93,12 @@ export async function planRestore(
   const skipped = unplaced.filter(({ name }) => !created.some((service) => willMount(service, name)));
   // A newer member's volume would otherwise overwrite the restored ones.
   const isWhole = startAdviceByKind[snapshot.kind] === undefined;
+  const mayHaveExisted = (source: Source): boolean =>
+    snapshot.omitted.includes(source.name) ||
+    (snapshot.omitted.includes(unreadServices) &&
+      ('folder' in source || source.volume.project !== dependencies.project));
   const emptied = survey.sources.filter(
-    (source) => isWhole && !isIn(snapshot.sources, source) && !snapshot.omitted.includes(source.name),
+    (source) => isWhole && !isIn(snapshot.sources, source) && !mayHaveExisted(source),
   );
 
   const kept = survey.sources.filter((source) => !isIn(snapshot.sources, source) && !emptied.includes(source));

@@ -1,6 +1,7 @@
 /** Finds what a snapshot of a project holds, and what it leaves out. The project may run, be stopped, or be down. */
 import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
+import { formatFullList } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import {
   findDataDirectory,
@@ -88,9 +89,13 @@ async function readProject(dependencies: ActionDependencies): Promise<Project> {
     const launch = await readLaunch(engine, project, all, files);
     const resolved = await resolveServices(engine, launch, launch.profiles, 'keep');
     const absent = resolved.filter(({ declared }) => !hasContainer(declared.name));
+    const unresolved = project.file.services
+      .map(({ name }) => name)
+      .filter((name) => !hasContainer(name) && !absent.some(({ declared }) => declared.name === name));
     return {
       services: [...present, ...absent.map((service) => describeAbsent(platform, service))],
       folder: project.folder,
+      ...(unresolved.length > 0 && { failure: `Compose cannot resolve ${formatFullList(unresolved)}` }),
     };
   } catch (error) {
     // The containers know their own mounts, so a broken file must not keep their data from being saved.
@@ -130,6 +135,9 @@ function describeAbsent(platform: Platform, definition: ResolvedLaunchService): 
     read: createNextReader(platform, definition, mounts, undefined, { mayUseHelper: true }),
   };
 }
+
+/** Stands in a snapshot's `omitted` for the folders and external volumes that only the unread Compose files name. */
+export const unreadServices = 'the folders of services without a container';
 
 export const nameAnonymousVolume = (path: string, service: string): string => `${path} of ${service}`;
 
@@ -178,7 +186,7 @@ export async function surveyProject(dependencies: ActionDependencies): Promise<S
   ];
   const sources = mergeSources(uses.flatMap((use) => ('source' in use ? [use.source] : [])));
   const omitted = uses.filter((use) => 'why' in use).filter((use) => !sources.some(({ name }) => name === use.name));
-  if (failure !== undefined) omitted.push({ name: 'the folders of services without a container', why: failure });
+  if (failure !== undefined) omitted.push({ name: unreadServices, why: failure });
   const distinct = omitted.filter((use) => omitted.find(({ name }) => name === use.name) === use);
   return { services, sources, omitted: distinct, images, repository };
 }

@@ -81,6 +81,39 @@ test("a project that is down saves a server's host folder, and refuses another m
   expect(await sql(project, 'table kept')).toBe('1');
 });
 
+test('a restore is refused if the project has started since its plan', { timeout }, async () => {
+  const project = await startProject({ db: await database() }, ['data']);
+  await project.compose('stop');
+  await succeed(project, 'snapshot save stopped');
+  const terminal = openTerminal({
+    args: ['snapshot', 'restore', 'stopped'],
+    cwd: project.folder,
+    env: { PAWS_PROJECT: undefined },
+  });
+  onTestFinished(() => terminal.close());
+  await terminal.waitFor(/y\/N/, 60_000);
+  await project.compose('up --detach --wait');
+  await sql(project, 'create table kept as select 1');
+  terminal.press('y\r');
+  await terminal.waitFor(/out of date/, 60_000);
+  expect(await sql(project, 'table kept')).toBe('1');
+});
+
+test('a restore does not empty a folder that a broken Compose file hid from the save', { timeout }, async () => {
+  const db = { ...(await database()), volumes: ['./state:/var/lib/postgresql/data'] };
+  const services = { db, cache: { ...(await cache()), volumes: ['keys:/data'] } };
+  const project = await startProject(services, ['keys']);
+  await sql(project, 'create table kept as select 1');
+  await project.compose('rm --stop --force db');
+  project.write('compose.yaml', { services: { ...services, db: { ...db, ports: 'none' } } });
+  await succeed(project, 'snapshot save partial --yes');
+
+  project.write('compose.yaml', { services, volumes: { keys: null } });
+  await project.compose('up --detach --wait');
+  expect(await succeed(project, 'snapshot restore partial --yes')).not.toContain('Empties');
+  expect(await sql(project, 'table kept')).toBe('1');
+});
+
 test('unlogged tables are kept, by stopping the project', { timeout }, async () => {
   const project = await startProject({ db: await database() }, ['data']);
   await sql(project, 'create unlogged table sessions as select 1');
