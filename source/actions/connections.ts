@@ -102,7 +102,7 @@ export function createConnectionStringSource(dependencies: {
     },
     async refresh() {
       const [connections, systems] = await Promise.all([
-        dependencies.discover().then(addUsedDatabases),
+        dependencies.discover().then((stack) => addUsedDatabases(stack, { mayGuess: true })),
         loadSystemOperations(),
       ]);
       discovered = { connections, systems };

@@ -1,5 +1,5 @@
 /** Chooses the server and the database on which a database client opens. */
-import { fallbackOnStackError, StackError } from '../base/errors.ts';
+import { StackError } from '../base/errors.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
 import { findLeaderOf, listClusterLeaders } from '../evidence/leaders.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -62,16 +62,28 @@ export async function findServerOfApplication(
   return { server: others.length === 0 ? only : await selectLeader([only, ...others], state) };
 }
 
-/** Adds the databases that applications are connected to. A server that does not answer has no such connections to show. */
+/**
+ * Adds the databases that applications are connected to. The screen shows the database that it has chosen, so it
+ * `mayGuess` if a running server does not tell. @throws StackError
+ */
 export async function addUsedDatabases(
   stack: ConnectionStringInput,
-  servers: readonly MemberAccess[] = stack.access,
+  { servers = stack.access, mayGuess = false }: { servers?: readonly MemberAccess[]; mayGuess?: boolean } = {},
 ): Promise<ConnectionStringInput> {
   const operations = await loadSystemOperations(listSystems(servers));
   const used = servers.map(async (server) => {
-    const { system, container } = server.member;
+    const { name, system, container } = server.member;
+    const isRunning = stack.containers.some(
+      (one) => one.container.name === container && one.container.state === 'running',
+    );
     const list = operations.find((entry) => entry.system === system)?.console?.listUsedDatabases;
-    const databases = (await list?.(server, stack).catch(fallbackOnStackError([]))) ?? [];
+    const listing = isRunning ? list?.(server, stack) : undefined;
+    const databases = await (listing ?? Promise.resolve([])).catch((error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      if (mayGuess) return [];
+      const problem = `cannot ask ${name} which database the application uses: ${error.message}`;
+      throw new StackError(error.code, `${problem}; try again, or set the member's \`database\` in .paws-top.yaml`);
+    });
     return databases.map((database) => ({ container, database }));
   });
   return { ...stack, usedDatabases: (await Promise.all(used)).flat() };
@@ -83,6 +95,8 @@ type ClientTarget = {
   readonly stack: ConnectionStringInput;
   /** By default, the one that the stack's applications use. */
   readonly database?: string | undefined;
+  /** The database may be inferred from less than usual, because the user sees it, or has named another. */
+  readonly mayGuess?: boolean;
   /** Prefers the tool for the whole cluster, such as patronictl. */
   readonly isForCluster?: boolean;
   /** A script may call the client often, so its presence is not checked first. The shell reports a missing one. */
@@ -92,7 +106,7 @@ type ClientTarget = {
 /** Builds the command line of the client that the server's image has. @throws StackError `precondition` */
 export async function buildClientCommand(
   platform: SessionDependencies['platform'],
-  { server, details, stack, database, isForCluster, isPiped }: ClientTarget,
+  { server, details, stack, database, mayGuess = true, isForCluster, isPiped }: ClientTarget,
 ): Promise<ConsoleCommand> {
   const { name, system } = server.member;
   const [operations] = await loadSystemOperations([system]);
@@ -111,7 +125,7 @@ export async function buildClientCommand(
     const client = clients.find((program) => installed.has(program));
     if (client === undefined) continue;
     const context = { access: server, details, client, shell };
-    const opened = database ?? findDatabase?.([server], await addUsedDatabases(stack, [server]));
+    const opened = database ?? findDatabase?.([server], await addUsedDatabases(stack, { servers: [server], mayGuess }));
     return { ...command({ ...context, database: opened }), shell };
   }
 

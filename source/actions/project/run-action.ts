@@ -73,7 +73,7 @@ export async function previewChange(context: ActionContext, request: Request, la
   if (blocker || calls.length === 0) {
     const summary = blocker ? `Cannot ${label}: ${blocker.message}` : `There is nothing to ${label}.`;
     const choices = [{ ...cancelChoice, label: 'close' }, ...optionChoices];
-    return createActionPreview({ effects: [summary, ...effects], commands: [], choices });
+    return createActionPreview({ effects: [summary, ...effects], commands: [], choices, obstacle: blocker?.message });
   }
   return createActionPreview({
     effects: [...inTheWay.map(describeStackInTheWay), ...(await describeInterruptions(change)), ...effects],

@@ -35,6 +35,7 @@ export const createClientCommand =
         server,
         details,
         stack: { access, containers },
+        mayGuess: userCommand.some((word) => /^(-d|--dbname)/.test(word)),
         isPiped: !hasTerminal(),
       });
       const argv = [...command.argv, ...userCommand];

@@ -27,7 +27,7 @@ export type ActionSession = CommandDependencies<LifecycleFlags> & {
 };
 
 /** `confirm` prints the plan. Both throw StackError. */
-type PlannedAction = { confirm(): Promise<void>; run(): Promise<void> };
+type PlannedAction = { readonly choiceId: string; confirm(): Promise<void>; run(): Promise<void> };
 
 /** Returns null if the action has nothing to do. @throws StackError */
 export async function planAction(
@@ -41,7 +41,8 @@ export async function planAction(
   if (stackState === null)
     throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');
   const preview = await runUntilAborted(signal, () => action.preview({ targets, input: '', stackState, dependencies }));
-  if (preview.refused !== null) throw new StackError('precondition.action-refused', preview.refused);
+  const refusal = preview.refused ?? preview.obstacle;
+  if (refusal !== undefined) throw new StackError('precondition.action-refused', refusal);
   if (preview.commands.length === 0 && !preview.isQuestion) return null;
 
   const verb = action.label.split(' ')[0]?.toLowerCase() ?? '';
@@ -62,6 +63,7 @@ export async function planAction(
       throw error;
     });
   return {
+    choiceId: choice.id,
     async confirm() {
       printEffects(choice);
       // As with `up`, a start that does nothing else and loses nothing goes ahead unasked.

@@ -161,7 +161,9 @@ export const restartCommand = (context: CommandDependencies<RestartFlags>): Prom
         session,
         rows.filter((row) => !isRunning(row)),
       );
-      await (hasStarted ? await plan() : confirmed)?.run();
+      const current = hasStarted ? await plan() : confirmed;
+      if (current?.choiceId !== confirmed?.choiceId) await current?.confirm();
+      await current?.run();
     },
     true,
   );

@@ -28,12 +28,13 @@ export function findMainDatabase(members: readonly MemberAccess[], stack: Connec
 const sessionsQuery = `select distinct datname as name from pg_stat_activity
   where datname <> 'postgres' and host(client_addr) = any (string_to_array($1, ','))`;
 
-/** Asks a server which databases its applications are connected to, unless their variables tell. @throws StackError */
+/** Asks a server which databases its applications are connected to, unless that is settled. @throws StackError */
 export async function listUsedDatabases(
   server: MemberAccess,
   stack: ConnectionStringInput,
 ): Promise<readonly string[]> {
-  if (findApplicationDatabase([server], stack) !== undefined) return [];
+  const isSettled = (name: string | undefined): boolean => name !== undefined && name !== 'postgres';
+  if (isSettled(server.postgres?.database) || findApplicationDatabase([server], stack) !== undefined) return [];
   const addresses = listLinksToServers([server], stack)
     .flatMap(({ application }) => application.networks.map(({ address }) => address))
     .filter((address) => address !== null);

@@ -2,11 +2,13 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer } from 'node:net';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { pollUntilTrue } from '../../../source/base/wait.ts';
 import { createProject, job, type OwnProject, server } from '../../actions/project/own-project.ts';
 import { runCli } from '../../helpers/cli.ts';
+import { listenForTest } from '../../helpers/listen.ts';
 import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { cli, openTerminal, plainEnvironment } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
@@ -216,4 +218,21 @@ test('psql and env use the database that the application is connected to', { tim
   const readDatabase = async () => (await paws(['psql', '-Atc', 'select current_database()'])).stdout;
   await expect.poll(readDatabase, { timeout: 60_000 }).toBe('chat_production\n');
   expect(JSON.parse((await paws(['env', '--json'])).stdout).variables).toMatchObject({ PGDATABASE: 'chat_production' });
+
+  // Only the container's own clients can log in from now on, so paws-top cannot read the sessions.
+  const rules = `printf 'local all all trust\\nhost all all 127.0.0.1/32 trust\\n' > "$PGDATA/pg_hba.conf"`;
+  await project.exec('db', 'sh', '-c', `${rules} && psql -U postgres -c 'select pg_reload_conf()'`);
+  const refusal = { code: 1, stdout: '', stderr: expect.stringContaining('which database') };
+  await expect.poll(() => paws(['psql', '-Atc', 'select 1']), { timeout: 30_000 }).toMatchObject(refusal);
+  expect(await paws(['psql', '-d', 'chat', '-Atc', 'select 1'])).toMatchObject({ code: 0, stdout: '1\n' });
+});
+
+test('start fails if a port is taken, also beside an orphan', { timeout }, async () => {
+  const port = await listenForTest(createServer());
+  const blocked = createProject({ 'compose.yaml': { services: { web: server, old: server } } });
+  onTestFinished(blocked.remove, timeout);
+  await blocked.compose('up -d old');
+  blocked.write('compose.yaml', { services: { web: { ...server, ports: [`127.0.0.1:${port}:80`] } } });
+  await blocked.compose('create web');
+  expect(await blocked.paws('start')).toMatchObject({ code: 1, stderr: expect.stringContaining(String(port)) });
 });

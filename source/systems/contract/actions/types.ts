@@ -71,6 +71,8 @@ export type ActionPreview = {
   readonly losses?: readonly string[];
   /** The `effects` only explain a question, whose answer leads to the plan. */
   readonly isQuestion?: boolean;
+  /** Why the plan cannot run as it is. Unlike a refusal, this leaves `choices` that may remove the cause. */
+  readonly obstacle?: string | undefined;
   readonly table?: PlanTable;
   /** The exact requests and commands that will be sent, without secrets. */
   readonly commands: readonly string[];
