@@ -321,16 +321,16 @@ function measureEnding(checks: readonly AppCheckSample[], times: DrillTimes): Re
   return { ...recovery, ...measureFailing({ start, end: checks.at(-1)?.endedAt ?? start }, times) };
 }
 
-function measureRecovery({ outages, downtimeMs }: Availability, times: DrillTimes): Recovery {
+function measureRecovery({ outages, downtimeMs, downtimeGaps }: Availability, times: DrillTimes): Recovery {
   const { injectedAt, writableAt, databaseOutages = [] } = times;
   const outageMs = Math.round(downtimeMs);
   const lastOutage = outages.at(-1);
   if (lastOutage === undefined) return { outageMs, backMs: 0, ownMs: null };
 
   const backMs = Math.round(lastOutage.end - injectedAt);
-  const longest = outages.reduce((a, b) => (lengthOf(b) > lengthOf(a) ? b : a));
-  const ownMs = writableAt === null ? null : Math.round(appDelayMs(longest, writableAt, databaseOutages));
-  return { outageMs, backMs, ownMs };
+  if (writableAt === null) return { outageMs, backMs, ownMs: null };
+  const ownMs = downtimeGaps.reduce((sum, gap) => sum + appDelayMs(gap, writableAt, databaseOutages), 0);
+  return { outageMs, backMs, ownMs: Math.round(ownMs) };
 }
 
 function measureFailing(failing: Interval, times: DrillTimes): Failing {

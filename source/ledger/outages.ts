@@ -40,6 +40,8 @@ export type Availability = {
    * service is steady, because an occasional success is no recovery. Untested gaps are left out.
    */
   readonly downtimeMs: number;
+  /** The gaps that add up to `downtimeMs`. */
+  readonly downtimeGaps: readonly Interval[];
   readonly firstSuccessAt: number | null;
   /** The end of the last outage or, without one, the first success after the fault. Null unless the ending is steady. */
   readonly recoveredAt: number | null;
@@ -75,7 +77,7 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
   const outages: FoundOutage[] = [];
   const untested: Availability['untested'][number][] = [];
   const failingGaps: Interval[] = [];
-  let longestGapMs = 0;
+  let longestGap: readonly Interval[] = [];
   // Whether own trouble hid the state of the service at the end. Each gap overwrites it, so the last gap decides.
   let isEndHidden = false;
   for (const gap of listGaps(successes, rules)) {
@@ -97,7 +99,7 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
       continue;
     }
 
-    longestGapMs = Math.max(longestGapMs, lengthOf(gap));
+    longestGap = chooseLonger(longestGap, [gap]);
     if (!isOutage(lengthOf(gap))) continue;
     if (errorsInGap.length + unanswered.length > 0) failingGaps.push(gap);
     const why = errorsInGap[0]?.why ?? null;
@@ -108,22 +110,25 @@ export function assessAvailability(attempts: readonly TimedAttempt[], rules: Out
   const firstSuccessAt = successes.find((success) => endOf(success) >= rules.faultAt)?.endedAt ?? null;
   const ending = isEndHidden ? 'unknown' : classifyEnding(outages.at(-1), successes, errors, rules);
   const recoveredAt = ending === 'steady' ? (outages.at(-1)?.end ?? firstSuccessAt) : null;
-  const downtimeMs = Math.max(longestGapMs, sumLongestSeries(failingGaps, rules));
-  return { outages, untested, downtimeMs, firstSuccessAt, recoveredAt, ending };
+  const downtimeGaps = listSeries(failingGaps, rules).reduce(chooseLonger, longestGap);
+  return { outages, untested, downtimeMs: sumLengths(downtimeGaps), downtimeGaps, firstSuccessAt, recoveredAt, ending };
 }
 
-/** Adds up the gaps that are less than `steadyMs` apart, and returns the largest such sum. */
-function sumLongestSeries(gaps: readonly Interval[], { steadyMs }: OutageRules): number {
-  let longestMs = 0;
-  let seriesMs = 0;
+const sumLengths = (gaps: readonly Interval[]): number => gaps.reduce((sum, gap) => sum + lengthOf(gap), 0);
+
+const chooseLonger = (a: readonly Interval[], b: readonly Interval[]): readonly Interval[] =>
+  sumLengths(b) > sumLengths(a) ? b : a;
+
+/** Groups the gaps that are less than `steadyMs` apart. */
+function listSeries(gaps: readonly Interval[], { steadyMs }: OutageRules): readonly (readonly Interval[])[] {
+  const series: Interval[][] = [];
   let previousEnd = Number.NEGATIVE_INFINITY;
   for (const gap of gaps) {
-    if (gap.start - previousEnd >= steadyMs) seriesMs = 0;
-    seriesMs += lengthOf(gap);
-    longestMs = Math.max(longestMs, seriesMs);
+    if (gap.start - previousEnd >= steadyMs) series.push([]);
+    series.at(-1)?.push(gap);
     previousEnd = gap.end;
   }
-  return longestMs;
+  return series;
 }
 
 /** Unanswered attempts matter from this count and share within `steadyMs`. A busy machine explains fewer. */

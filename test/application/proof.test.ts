@@ -69,6 +69,18 @@ test.each<readonly [number, string, (ms: number) => boolean, string | undefined]
   expect(result.unproven).toBe(unproven);
 });
 
+test('an application that fails on and off after the outage is blamed for all of that time', () => {
+  const samples = Array.from({ length: 400 }, (_, index) => {
+    const isFailing = index >= 10 && (index < 110 || (index < 260 && index % 10 > 0));
+    return { at: index * 100, endedAt: index * 100 + 5, failure: isFailing ? refused : null };
+  });
+  const times = { injectedAt: 950, writableAt: 10_900, databaseOutages: [{ start: 1_000, end: 10_900 }] };
+  expect(measureAppDowntime({ name: 'app', samples: () => samples }, times)).toMatchObject({
+    outageMs: 25_100,
+    ownMs: 15_105,
+  });
+});
+
 test.each([
   [700, 'unaffected'],
   [1_900, undefined],

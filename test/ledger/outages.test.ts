@@ -28,7 +28,7 @@ const listSpans = (attempts: readonly TimedAttempt[], to?: number): string[] =>
   assess(attempts, to).outages.map(({ start, end, errors }) => `${start}-${end}: ${errors}`);
 
 test('a service that always answers has no outage, and has recovered at the fault', () => {
-  expect(assess(serve(0, 6_000))).toEqual({
+  expect(assess(serve(0, 6_000))).toMatchObject({
     outages: [],
     untested: [],
     downtimeMs: 100,
