@@ -137,7 +137,8 @@ export async function readProjectName(files: ComposeFilePaths, env: NodeJS.Proce
     fallbackOnStackError({ texts: [], defaults: {} }),
   );
   const variables = { ...defaults, ...env };
-  const named = texts.filter((text) => /\bname["']?\s*:/.test(text));
+  // Compose merges the documents of one file as it does several files (compose-go, loader/loader.go).
+  const named = texts.flatMap((text) => text.split(/^---(?=\s)/m)).filter((text) => /\bname["']?\s*:/.test(text));
   const trees = named.map((text) => parseYamlMapping(text, { asTyped: true, maxAliasCount: 10_000 }));
   const name = String(trees.findLast((tree) => tree?.name)?.name ?? '');
   return (

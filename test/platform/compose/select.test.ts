@@ -118,6 +118,11 @@ test.each<[string, Situation, string | null, 'notice'?]>([
     'shop2 compose.yaml a.env',
   ],
   [
+    'a file with two documents',
+    { files: { 'compose.yaml': `name: first\n${web}\n---\nname: second\n` } },
+    'second compose.yaml',
+  ],
+  [
     'a file selects its own project',
     { running: [otherStart], composeFile: 'compose.prod.yaml' },
     'shop compose.prod.yaml',
