@@ -220,6 +220,10 @@ test.each<[string[], string[]]>([
   [['redis-cli', '-a', 'it is', 'ping'], ['it is']],
   [['sh', '-c', `TOKEN="hu'sh" run`], ["hu'sh"]],
   [['tool', 'token=hush'], ['hush']],
+  ...['Xy7\\!kq9z', 'hush\\', 'hu\tsh', "hu'sh"].map((word): [string[], string[]] => [
+    ['redis-server', '--requirepass', word],
+    [word],
+  ]),
 ])('the secrets of the command %j', (argv, expected) => {
   expect(listCommandSecrets(argv)).toEqual(expect.arrayContaining(expected));
 });

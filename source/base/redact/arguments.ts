@@ -99,5 +99,7 @@ export function formatCommand(argv: readonly string[]): string {
 export function listCommandSecrets(argv: readonly string[]): readonly string[] {
   const texts = [joinShellWords(argv), ...argv];
   const values = texts.flatMap((text) => findSecrets(text).map(({ start, end }) => text.slice(start, end)));
-  return values.map((value) => value.replace(/^['"]|['"]$/g, ''));
+  // The shell's spelling of a word may differ by more than its quotes.
+  const wordsBySpelling = new Map(argv.map((word) => [quoteForShell(word), word]));
+  return values.map((value) => wordsBySpelling.get(value) ?? value.replace(/^['"]|['"]$/g, ''));
 }
