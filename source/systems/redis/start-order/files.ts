@@ -84,7 +84,8 @@ function describeLog(entries: readonly (FileEntry | null)[], manifest: FileEntry
   if ((hasBaseFile ? rest : parts).some(({ isWhole }) => !isWhole)) return { ...files, kind: 'sound' };
 
   // A file from before Redis 7 has commands after its snapshot, and the first of them selects a database.
-  const isSnapshot = first.head.toString('latin1', 0, 5) === 'REDIS';
+  // Valkey 9 begins a snapshot with VALKEY080, which has the same length as Redis's header (valkey, src/rdb.h).
+  const isSnapshot = /^(REDIS|VALKEY)/.test(first.head.toString('latin1', 0, 6));
   const selectAt = first.isWhole && (isSnapshot || !hasBaseFile) ? first.head.indexOf('*2\r\n$6\r\nSELECT\r\n') : -1;
   const baseBytes = selectAt < 0 ? first.size : selectAt;
   const base = { ...first, head: first.head.subarray(0, baseBytes) };
