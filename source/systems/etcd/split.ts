@@ -24,8 +24,10 @@ export function findSplit(nodes: readonly EtcdNode[], snapshot: Snapshot): Split
   if (kept === undefined || others.length === 0) return null;
 
   const strays = others.flatMap((part) => part.nodes);
+  // A member that does not answer may complete the quorum of a part that has the real keys.
+  const areAllKnown = strays.length + kept.nodes.length === nodes.length;
   const fix = etcdRiskyFixes.mergeClusters.advise({
-    kept: kept.hasLeader ? listNames(kept) : null,
+    kept: kept.hasLeader && areAllKnown ? listNames(kept) : null,
     containers: strays.map(({ container }) => container),
     users: others.flatMap(({ users }) => users),
     hasUsers: (snapshot.patroni?.length ?? 0) > 0,

@@ -69,3 +69,10 @@ test('no data is given up while no cluster has a leader', () => {
   expect(verdict.reasons.find(({ code }) => code === 'etcd.no-leader')?.cause).toEqual({ code: 'etcd.clusters' });
   expect(verdict.reasons.filter(({ risk }) => risk !== undefined)).toEqual([]);
 });
+
+test('no data is given up while a member that may complete the other cluster is stopped', () => {
+  const leaderless = h.withMemberStatus('etcd', 'etcd1', () => ({ leaderId: null }));
+  const { verdict } = assess(configured(), ...inCluster('a1', 'etcd1'), alone('etcd3'), leaderless, h.stopped('etcd2'));
+  expect(verdict.reasons.map(({ code }) => code)).toContain('etcd.clusters');
+  expect(verdict.reasons.filter(({ risk }) => risk !== undefined)).toEqual([]);
+});
