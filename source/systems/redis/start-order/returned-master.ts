@@ -37,9 +37,12 @@ export async function releaseReturnedMaster(context: TaskContext, request: Retur
     .then(() => requireCapability(context.dependencies.platform, 'control').stop(container))
     .then(() => `${name} was stopped again, and keeps its data`)
     .catch((error: unknown) => `${name} is read-only now; save its data and stop it (${toProblem(error).message})`);
-  await saveConflict({ project: facts.project, name: container }, leader);
+  const warning = await saveConflict({ project: facts.project, name: container }, leader).then(
+    () => 'until then, do not run docker compose up, which may overwrite either',
+    (error: unknown) =>
+      `start it in no other way, because this conflict cannot be stored (${toProblem(error).message})`,
+  );
   const fix = `repeat up with ${shell`--leader ${leader}`} or ${shell`--leader ${name}`}, which saves the other's data as a snapshot`;
-  const warning = 'until then, do not run docker compose up, which may overwrite either';
   throw new StackError('precondition.conflicting-writes', `${problem}; ${outcome}; ${fix}; ${warning}`);
 }
 
