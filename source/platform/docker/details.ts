@@ -205,7 +205,7 @@ export const isPodmanResponse = (raw: ContainerInspectResponse): boolean =>
 const healthOf = (raw: ContainerInspectResponse): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
 
 /** The default is 30 s (docs.docker.com/reference/dockerfile, HEALTHCHECK). */
-const toHealthIntervalMs = (raw: ContainerInspectResponse): number =>
+export const toHealthIntervalMs = (raw: ContainerInspectResponse): number =>
   (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6 || 30_000;
 
 /** If the first health check is overdue by this long, assume that health checks are not being run. */

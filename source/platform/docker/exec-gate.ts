@@ -7,6 +7,7 @@ import type Docker from 'dockerode';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { waitUntil, withTimeout } from '../../base/wait.ts';
 import type { ContainerInspectResponse } from './details.ts';
+import { toHealthIntervalMs } from './details.ts';
 import { getJson } from './request.ts';
 
 export type StartedExec<Stream> = { readonly execId: string; readonly stream: Stream };
@@ -81,7 +82,6 @@ async function waitForExecProcess(docker: Docker, execId: string | null): Promis
   await waitUntil(isPastStart, { intervalMs: 10, timeoutMs: maxWaitMs }).catch(fallbackOnStackError(null));
 }
 
-const defaultCheckIntervalMs = 30_000;
 /** The time that a request to pause may need on a busy machine. */
 const pauseMarginMs = 1_000;
 
@@ -93,9 +93,10 @@ async function waitUntilBetweenChecks(docker: Docker, id: string): Promise<void>
     timeoutMs: maxWaitMs,
   };
   async function isBetweenChecks(): Promise<boolean> {
-    const { State, Config } = (await getJson(docker, call)) as ContainerInspectResponse;
+    const response = (await getJson(docker, call)) as ContainerInspectResponse;
+    const { State } = response;
     if (!State?.Health?.Status) return true;
-    const intervalMs = (Config?.Healthcheck?.Interval ?? 0) / 1e6 || defaultCheckIntervalMs;
+    const intervalMs = toHealthIntervalMs(response);
     const lastAt = Math.max(
       ...[State.StartedAt, State.Health.Log?.at(-1)?.End].map((time) => Date.parse(time ?? '') || 0),
     );

@@ -1,20 +1,15 @@
 /** What must have happened to the first members of a Patroni cluster before the others may start. */
-import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
+import { fallbackOnStackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
-import { waitUntil } from '../../../base/wait.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { StackState } from '../../../model/view.ts';
-import {
-  type StartContext,
-  type StartTask,
-  type StoredMember,
-  startTaskTimeoutMs,
-} from '../../contract/actions/start-order.ts';
+import type { StartContext, StartTask, StoredMember } from '../../contract/actions/start-order.ts';
+import { createStartTask } from '../../contract/actions/start-task.ts';
 import { sendPatroniChange } from '../actions/rest.ts';
 import type { PatroniProbeResult } from '../types.ts';
 
 type Members = readonly StoredMember[];
 
-const intervalMs = 500;
 const requestTimeoutMs = 5_000;
 const leaderRoles = ['primary', 'master', 'standby_leader'];
 
@@ -34,17 +29,13 @@ function createTask(
   members: Members,
   isDone: (statuses: readonly PatroniProbeResult[], context: StartContext) => boolean | Promise<boolean>,
 ): StartTask {
-  async function run(context: StartContext): Promise<void> {
-    const { dependencies, signal } = context;
-    async function check(): Promise<boolean> {
-      await dependencies.refresh();
-      return isDone(listStatuses(members, dependencies.stackState()), context);
-    }
-    if (await waitUntil(check, { intervalMs, timeoutMs: startTaskTimeoutMs, signal })) return;
-    signal.throwIfAborted();
-    throw new StackError('timeout.condition', `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}`);
+  async function findObstacle(context: StartContext): Promise<string | null> {
+    const statuses = listStatuses(members, context.dependencies.stackState());
+    if (await isDone(statuses, context)) return null;
+    return statuses.map(({ name, state }) => `${name} is ${state}`).join(', ') || 'Patroni does not answer';
   }
-  return { what, run };
+  const logs = shell`paws-top logs ${members.map(({ name }) => name)}`;
+  return createStartTask({ what, findObstacle, fix: `look for the cause with ${logs}` });
 }
 
 const formatAlternatives = (members: Members): string => members.map(({ name }) => name).join(' or ');

@@ -6,7 +6,6 @@ import { fallbackOnStackError, StackError } from '../../../base/errors.ts';
 import { formatList } from '../../../base/format.ts';
 import { shell } from '../../../base/quoting.ts';
 import { isAnswer } from '../../../base/reading.ts';
-import { createObstacleReporter, repeatUntil } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
 import {
@@ -20,8 +19,8 @@ import {
   type StartOrder,
   type StartTask,
   type StoredMember,
-  startTaskTimeoutMs,
 } from '../../contract/actions/start-order.ts';
+import { createStartTask } from '../../contract/actions/start-task.ts';
 import { withRedisSession } from '../inspection/client-probe.ts';
 import {
   describeDoubt,
@@ -33,7 +32,6 @@ import {
   sendChoice,
 } from './label.ts';
 
-const intervalMs = 300;
 /** A script needs a moment to notice that its question has been settled. */
 const steadyPolls = 4;
 
@@ -177,7 +175,6 @@ function listFailedContainers(snapshot: Snapshot | undefined): readonly string[]
 /** Repeats `step` whenever the nodes have loaded their data. */
 function createTask(what: string, nodes: readonly StoredMember[], step: Step): StartTask {
   async function findObstacle({ dependencies }: StartContext): Promise<string | null> {
-    await dependencies.refresh();
     const access = await dependencies.access();
     const failed = listFailedContainers(dependencies.stackState()?.snapshot);
     const expected = nodes.filter(({ container }) => !failed.includes(container));
@@ -194,25 +191,5 @@ function createTask(what: string, nodes: readonly StoredMember[], step: Step): S
     return silent.length > 0 ? `there is no answer from ${formatNames(silent)}` : step(answers, access);
   }
 
-  async function run(context: StartContext): Promise<void> {
-    const { log, signal } = context;
-    const report = createObstacleReporter(log);
-
-    async function check(): Promise<string | null> {
-      const obstacle = await findObstacle(context);
-      if (obstacle !== null) report(obstacle);
-      return obstacle;
-    }
-
-    const obstacle = await repeatUntil(check, (found) => found === null, {
-      intervalMs,
-      timeoutMs: startTaskTimeoutMs,
-      signal,
-    });
-    if (obstacle === null) return;
-    signal?.throwIfAborted();
-    const problem = `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}: ${obstacle}`;
-    throw new StackError('timeout.condition', `${problem}; look for the lines with "start:" in the nodes' logs`);
-  }
-  return { what, run };
+  return createStartTask({ what, findObstacle, fix: `look for the lines with "start:" in the nodes' logs` });
 }

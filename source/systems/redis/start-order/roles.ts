@@ -8,14 +8,9 @@ import { formatList } from '../../../base/format.ts';
 import { findMemberByAddress, hostOfAddress } from '../../../base/members.ts';
 import { shell } from '../../../base/quoting.ts';
 import { isAnswer } from '../../../base/reading.ts';
-import { createObstacleReporter, waitUntil } from '../../../base/wait.ts';
 import type { Snapshot } from '../../../model/snapshot.ts';
-import {
-  type StartTask,
-  type StoredMember,
-  startTaskTimeoutMs,
-  type TaskContext,
-} from '../../contract/actions/start-order.ts';
+import type { StartTask, StoredMember, TaskContext } from '../../contract/actions/start-order.ts';
+import { createStartTask } from '../../contract/actions/start-task.ts';
 import { openRedisNodes, type RedisNodeHandle, rewriteConfig } from '../actions/nodes.ts';
 import { parseInfoReply, type RedisCommand } from '../probes/client.ts';
 import { forgetOwnSuccesses } from '../probes/own-commands.ts';
@@ -211,27 +206,20 @@ export class RoleKeeper {
 
   /** Creates a task that polls the stack and repeats `step`, until that returns no obstacle or the time is up. */
   #createTask(what: string, step: (view: View, context: TaskContext) => Promise<string | null>): StartTask {
-    const run = async (context: TaskContext): Promise<void> => {
-      const { dependencies, signal } = context;
-      const report = createObstacleReporter(context.log);
-      let obstacle: string | null = 'no poll has ended';
-      const isDone = async (): Promise<boolean> => {
-        await dependencies.refresh();
-        const snapshot = dependencies.stackState()?.snapshot;
-        if (snapshot) obstacle = await step(viewGroup(snapshot, this.#group), context);
-        if (obstacle !== null) report(obstacle);
-        return obstacle === null;
-      };
-      if (await waitUntil(isDone, { intervalMs: 200, timeoutMs: startTaskTimeoutMs, signal })) return;
-      signal.throwIfAborted();
-      throw this.#createError('timeout.condition', `timed out waiting until ${what}: ${obstacle}`);
+    const findObstacle = async (context: TaskContext): Promise<string | null> => {
+      const snapshot = context.dependencies.stackState()?.snapshot;
+      return snapshot ? step(viewGroup(snapshot, this.#group), context) : 'no poll has ended';
     };
-    return { what, run };
+    return createStartTask({ what, findObstacle, fix: this.#describeFix() });
   }
 
   #createError(code: StackError['code'], problem: string): StackError {
-    const fix = `look for the cause with ${shell`paws-top logs ${this.#source.name}`}, and try again; if its data is damaged, name another node with --leader NAME`;
-    return new StackError(code, `${problem}; the rest was not started, so that the data is safe; ${fix}`);
+    return new StackError(code, `${problem}; ${this.#describeFix()}`);
+  }
+
+  #describeFix(): string {
+    const logs = shell`paws-top logs ${this.#source.name}`;
+    return `the rest was not started, so that the data is safe; look for the cause with ${logs}, and try again; if its data is damaged, name another node with --leader NAME`;
   }
 }
 
