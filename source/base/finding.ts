@@ -30,8 +30,6 @@ export type Finding = {
   readonly context?: readonly string[];
   /** The words of other programs that lines of `evidence` and `context` end with. */
   readonly quotes?: readonly Quote[];
-  /** Set by a check of the doctor that has read the log itself. Its quote replaces the verdict's evidence. */
-  readonly quotesLog?: boolean;
   /** What to do in this particular case. Without it, the general fix of the code applies. */
   readonly fix?: string;
   /** What the fix may lose or endanger. Absent if the fix changes nothing, or can be undone. */

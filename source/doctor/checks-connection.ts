@@ -8,9 +8,12 @@ import type { Finding, FindingCode } from '../model/finding.ts';
 import { hasTrait } from '../model/finding.ts';
 import { addMemberAvailability, diagnoseMember } from '../model/presence.ts';
 import { listProbeKeys, systemNames } from '../systems/by-system.ts';
-import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import { createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
-import { explainEngineProblems } from './same-problem.ts';
+
+/** If the engine or a given address is unreachable, the verdict reports that as a problem of the engine. */
+export const isAboutConnection = ({ system, code }: Finding): boolean =>
+  system === 'engine' && code !== 'engine.nothing-to-watch';
 
 /** Covers members that are known by address. Members that run in containers are covered by the container checks. */
 export const listedMemberCheck: DoctorCheck = {
@@ -23,28 +26,28 @@ export const listedMemberCheck: DoctorCheck = {
   find: (facts) =>
     facts.addressProblem === undefined
       ? findMemberProblems(facts)
-      : [explainEngineProblems(describeProblem('machine.listed-member', null, facts.addressProblem), facts)],
+      : [describeProblem('machine.listed-member', null, facts.addressProblem)],
+  replaces({ system, member, code }, reason) {
+    if (member === undefined) return isAboutConnection(reason);
+    const isAboutPoll = reason.code === code || hasTrait(reason, 'failed-poll');
+    return isAboutPoll && reason.system === system && (reason.members ?? [reason.member ?? member]).includes(member);
+  },
 };
 
-function findMemberProblems({ stackState }: DoctorFacts): readonly CheckFinding[] {
+function findMemberProblems({ stackState }: DoctorFacts): readonly Finding[] {
   if (stackState === null) return [];
-  const { snapshot, report } = stackState;
+  const { snapshot } = stackState;
 
-  const problems: CheckFinding[] = [];
+  const problems: Finding[] = [];
   for (const system of systemNames) {
-    const outages = report.verdict.reasons.filter(
-      (reason) => reason.system === system && hasTrait(reason, 'failed-poll'),
-    );
     for (const member of addMemberAvailability<ProbedMember<unknown>>(snapshot[system] ?? [], snapshot)) {
       const readings = listProbeKeys(system).map(({ key }): Reading<unknown> => Reflect.get(member, key));
       const problem = readings.find((reading) => reading.status !== 'ok' && reading.problem !== null)?.problem;
       // Skip a member that has a container. One that is known only by its address has an empty container name.
       if (member.container !== '' || !problem) continue;
 
-      // `explains` names the verdict's findings about this member, so that the doctor does not list them again.
       const [condition = 'unreachable'] = diagnoseMember(member) ?? [];
-      const explains = outages.filter((reason) => (reason.member ?? member.name) === member.name);
-      problems.push({ ...describeProblem(`${system}.member-${condition}`, member.name, problem), explains });
+      problems.push(describeProblem(`${system}.member-${condition}`, member.name, problem));
     }
   }
   return problems;

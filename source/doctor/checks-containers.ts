@@ -3,19 +3,16 @@
 import { formatBytes, formatDuration, formatList, plural } from '../base/format.ts';
 import { shell } from '../base/quoting.ts';
 import { withoutHostSuffix } from '../base/topology.ts';
+import { wasKilledForMemory } from '../evidence/explain/exits.ts';
 import { findDisconnected } from '../evidence/lost-networks.ts';
-import type { Finding } from '../model/finding.ts';
-import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
+import { conditionOf, type Finding, kindOf } from '../model/finding.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import { healthLogCommand, whereToInspect } from '../platform/engine-cli.ts';
-import { findCopySource } from '../systems/advice/copy-source.ts';
-import { findCrashCause, knownCrashCauses } from '../systems/advice/restart-causes.ts';
-import { type CheckFinding, createFinding, type DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import { createFinding, type DoctorCheck, type Lists } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { recogniseContainerRole } from '../systems/find/recognise.ts';
 import { systemByName } from '../systems/systems.ts';
-import { type JudgedContainer, judgeContainers } from './judged-containers.ts';
-import { explainOutage } from './same-problem.ts';
+import { isListed, isOutage, listsOutages } from './container-outages.ts';
 
 const driftAdvice =
   'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with. Recreating discards whatever is not on a volume.';
@@ -26,37 +23,39 @@ const mostMemoryShare = 0.75;
 const memoryAdvice =
   'Raise the container’s memory limit in the compose file, or reduce its memory use (shared_buffers, maxmemory).';
 
+const listsOomKills = listsOutages(({ name }, { containers }) =>
+  containers.some((details) => details.container.name === name && wasKilledForMemory(details)),
+);
+const listsEnded = listsOutages(({ state }) => state === 'created' || state === 'exited' || state === 'dead');
+const listsDetached = listsOutages(({ state, networkLoss }) => state === 'running' && networkLoss?.kind === 'network');
+const listsLostNetworks: Lists = (finding, ...stack) =>
+  kindOf(finding) === 'disconnected' || listsDetached(finding, ...stack);
+
 export const containerChecks: readonly DoctorCheck[] = [
   {
     id: 'containers.ended',
     what: 'every container of the stack is running',
     why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the engine does not restart the container; you must start it manually.',
-    fix: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
-    find: (facts) =>
-      judgeContainers(facts)
-        .flatMap((judged) => findStopped(judged, facts))
-        .map((finding) => explainOutage(finding, facts)),
+    severity: 'bad',
+    lists: (...listed) => listsEnded(...listed) && !listsOomKills(...listed),
   },
   {
     id: 'containers.paused',
     what: 'no container is paused',
     why: 'A paused member accepts connections but never answers, so its clients hang until they time out.',
-    fix: 'docker unpause NAME',
     source: 'moby issue 37809; verified by experiment',
-    find: (facts) =>
-      judgeContainers(facts)
-        .flatMap(findPaused)
-        .map((finding) => explainOutage(finding, facts)),
+    severity: 'bad',
+    lists: listsOutages(({ state }) => state === 'paused'),
   },
   {
     id: 'containers.unhealthy',
     what: 'health checks pass',
     why: 'A container that fails its health check is running but may not be serving requests.',
-    fix: healthLogCommand('NAME'),
     source: 'docs.docker.com/reference/dockerfile/#healthcheck',
-    find: (facts) =>
-      judgeContainers(facts).flatMap((judged) => findUnhealthy(judged, facts.stackState?.snapshot.at ?? null)),
+    severity: 'bad',
+    lists: ({ code }) => code === 'containers.unhealthy' || conditionOf(code) === 'member-unhealthy',
+    find: findEndlessStarts,
   },
   {
     id: 'containers.out-of-memory',
@@ -64,6 +63,8 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'When a container reaches its memory limit, the kernel kills its largest process. A database must then run crash recovery, often repeatedly.',
     fix: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
+    severity: 'bad',
+    lists: listsOomKills,
     find: (facts) => facts.containers.flatMap((details) => findOomKills(details, facts)),
   },
   {
@@ -96,7 +97,12 @@ export const containerChecks: readonly DoctorCheck[] = [
     why: 'A container that is manually disconnected and reconnected loses its DNS alias and static address, so the other containers cannot find it.',
     fix: 'docker network connect --alias SERVICE NETWORK NAME',
     source: 'moby issues 24322 and 43709, docker/compose issue 3498; verified by experiment',
-    find: (facts) => facts.containers.flatMap((details) => findLostNetwork(details, facts)),
+    severity: 'bad',
+    lists: listsLostNetworks,
+    find: (facts) =>
+      facts.containers
+        .filter(({ container }) => !isListed(container, listsLostNetworks, facts))
+        .flatMap((details) => findDisconnected(details, facts.stackState?.snapshot)),
   },
   {
     id: 'containers.open-ports',
@@ -153,27 +159,15 @@ function findConfigDrift({ engine, compose }: DoctorFacts): readonly Finding[] {
   return [createFinding('containers.drift', 'warning', null, text, evidence, fix)];
 }
 
-function findPaused({ container: { name }, problem }: JudgedContainer): readonly Finding[] {
-  if (problem !== 'paused') return [];
-  const evidence = whereToInspect('paused', name);
-  const fix = shell`docker unpause ${name}`;
-  return [createFinding('containers.not-running', 'bad', name, 'the container is paused', evidence, fix)];
-}
+/** Finds the kills that have not ended the container, or that it has been started after. */
+function findOomKills({ container, oomKilled }: ContainerDetails, facts: DoctorFacts): readonly Finding[] {
+  if (isListed(container, listsOomKills, facts)) return [];
 
-/** Finds a container that has lost its network. For a member, the verdict already marks that as the outage's cause. */
-function findLostNetwork(details: ContainerDetails, facts: DoctorFacts): readonly CheckFinding[] {
-  const findings = findDisconnected(details, facts.stackState?.snapshot);
-  const system = systemByName(recogniseContainerRole(details) ?? '');
-  return system ? findings : findings.map((finding) => explainOutage(finding, facts));
-}
-
-function findOomKills({ container, oomKilled }: ContainerDetails, facts: DoctorFacts): readonly CheckFinding[] {
   const { name, memoryLimitBytes } = container;
   const limit = memoryLimitBytes === null ? '' : ` (limit ${formatBytes(memoryLimitBytes)})`;
   if (oomKilled) {
     const text = `the container ran out of memory${limit} and was killed by the kernel`;
-    const finding = createFinding('containers.oom-killed', 'bad', name, text, whereToInspect('outOfMemory', name));
-    return [container.state === 'running' ? finding : explainOutage(finding, facts)];
+    return [createFinding('containers.oom-killed', 'bad', name, text, whereToInspect('outOfMemory', name))];
   }
 
   // These processes were killed while the container kept running.
@@ -186,55 +180,21 @@ function findOomKills({ container, oomKilled }: ContainerDetails, facts: DoctorF
   ];
 }
 
-/** Descriptions of the exit codes for a clean exit, SIGINT, SIGKILL and SIGTERM. */
-const exitCodeDescriptions: Readonly<Record<number, string>> = {
-  0: 'the container was stopped or exited normally',
-  130: 'the container was interrupted',
-  137: 'the container was killed',
-  143: 'the container was stopped',
-};
-
-/** Reports a container that never started or has exited, with the cause from its start error or its last log lines. */
-function findStopped(judged: JudgedContainer, { lastLogLines, stackState }: DoctorFacts): readonly Finding[] {
-  const { container, problem, startError, oomKilled } = judged;
-  const { name, exitCode } = container;
-  const evidence = whereToInspect('state', name);
-  const hasFailed = startError !== undefined || isErrorExit(exitCode);
-  const fix = hasFailed ? adviseOnFailure(container.service ?? name, startError) : shell`docker start ${name}`;
-  if (problem === 'created') {
-    const outcome = startError === undefined ? 'was created but never started' : `failed to start: ${startError}`;
-    return [createFinding('containers.not-running', 'bad', name, `the container ${outcome}`, evidence, fix)];
-  }
-
-  // `findOomKills` reports a container that ran out of memory.
-  if ((problem !== 'exited' && problem !== 'dead') || oomKilled) return [];
-
-  const summary = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
-  const exitEvidence = `${evidence}.ExitCode`;
-  if (startError !== undefined)
-    return [createFinding('containers.not-running', 'bad', name, `${summary}: ${startError}`, exitEvidence, fix)];
-
-  const crash = findCrashCause(lastLogLines[name] ?? [], knownCrashCauses, findCopySource(stackState?.report, name));
-  const text = crash?.cause === undefined ? summary : `${summary}: ${crash.cause}`;
-  return [createFinding('containers.not-running', 'bad', name, text, exitEvidence, crash ?? fix)];
-}
-
 /** The included stack's health checks pass within a minute; a custom stack's first start may take longer. */
 const maxStartingMs = 300_000;
 
-function findUnhealthy({ container, problem }: JudgedContainer, now: number | null): readonly Finding[] {
-  const { name, startedAt } = container;
-  const fix = healthLogCommand(name);
-  const evidence = whereToInspect('health', name);
-  if (problem === 'unhealthy')
-    return [createFinding('containers.unhealthy', 'bad', name, 'the health check is failing', evidence, fix)];
+/** The verdict has no finding about a member that answers before its first health check has passed. */
+function findEndlessStarts(facts: DoctorFacts): readonly Finding[] {
+  const { containers = [], at = 0 } = facts.stackState?.snapshot ?? {};
+  return containers.flatMap(({ name, state, health, startedAt }) => {
+    const age = at - (startedAt ?? at);
+    if (state !== 'running' || health !== 'starting' || age < maxStartingMs) return [];
+    if (isListed({ name }, isOutage, facts)) return [];
 
-  if (problem !== 'starting' || now === null || startedAt === null) return [];
-  const age = now - startedAt;
-  if (age < maxStartingMs) return [];
-
-  const text = `the container is still starting after ${formatDuration(age)}`;
-  return [createFinding('containers.starting', 'warning', name, text, evidence, fix)];
+    const text = `the container is still starting after ${formatDuration(age)}`;
+    const evidence = whereToInspect('health', name);
+    return [createFinding('containers.starting', 'warning', name, text, evidence, healthLogCommand(name))];
+  });
 }
 
 function findMissingMemoryLimits({ stackState, machine, containers, engine }: DoctorFacts): readonly Finding[] {

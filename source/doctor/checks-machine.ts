@@ -7,8 +7,7 @@ import { cidrsOverlap, subnetsOfContainers } from '../platform/networks.ts';
 import { createFinding, type DoctorCheck, hasCode } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
 import { MiB } from '../systems/contract/metrics.ts';
-import { listedMemberCheck } from './checks-connection.ts';
-import { explainEngineProblems } from './same-problem.ts';
+import { isAboutConnection, listedMemberCheck } from './checks-connection.ts';
 
 const GiB = 2 ** 30;
 /** Memory is nearly exhausted if what is available is below both of these. */
@@ -30,13 +29,9 @@ export const machineChecks: readonly DoctorCheck[] = [
     why: 'The stack runs in containers, so it cannot be started or monitored without an engine.',
     fix: 'Start Docker or Podman, or select another engine with --host.',
     source: 'docs.docker.com/engine/install, podman.io/docs/installation',
-    find(facts) {
-      const { message, advice } = facts.noEngine ?? {};
-      if (message === undefined) return [];
-      return [
-        explainEngineProblems(createFinding('machine.engine', 'bad', null, message, 'GET /version', advice), facts),
-      ];
-    },
+    replaces: (_, reason) => isAboutConnection(reason),
+    find: ({ noEngine }) =>
+      noEngine ? [createFinding('machine.engine', 'bad', null, noEngine.message, 'GET /version', noEngine.advice)] : [],
   },
   {
     id: 'machine.engine-version',

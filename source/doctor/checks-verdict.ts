@@ -3,13 +3,9 @@ import type { Finding } from '../model/finding.ts';
 import type { StackState } from '../model/view.ts';
 import { orchestratorReasons } from '../stack/orchestrator.ts';
 import { hasMonitoredTargets } from '../stack/verdict.ts';
-import type { DoctorCheck } from '../systems/contract/diagnosis/check.ts';
+import type { DoctorCheck, Lists } from '../systems/contract/diagnosis/check.ts';
 
-export const createVerdictCheck = (
-  id: DoctorCheck['id'],
-  what: string,
-  lists: NonNullable<DoctorCheck['lists']>,
-): DoctorCheck => ({
+export const createVerdictCheck = (id: DoctorCheck['id'], what: string, lists: Lists): DoctorCheck => ({
   id,
   what,
   why: 'Whatever makes the stack not OK is a finding.',

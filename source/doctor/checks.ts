@@ -1,21 +1,34 @@
 /** Lists all of the doctor's checks. */
 import type { SystemName } from '../base/topology.ts';
 import { toRuleInput } from '../evidence/rules/input.ts';
+import { type Finding, subjectsOf } from '../model/finding.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { DoctorCheck } from '../systems/contract/diagnosis/check.ts';
 import { toFactKey } from '../systems/contract/diagnosis/facts.ts';
 import type { CheckRule } from '../systems/contract/diagnosis/rule.ts';
 import { systems } from '../systems/systems.ts';
 import { containerChecks } from './checks-containers.ts';
-import { recurringLogLineCheck } from './checks-logs.ts';
+import { crashLoopCheck, recurringLogLineCheck } from './checks-logs.ts';
 import { journalChecks, machineChecks } from './checks-machine.ts';
-import { crashLoopChecks } from './checks-restarts.ts';
 import { unverifiedConnectionCheck } from './checks-tls.ts';
 import { createVerdictCheck, platformVerdictChecks } from './checks-verdict.ts';
 import { inspections, listCheckRules } from './member-facts.ts';
 
+/** A rule that also runs in an inspection has its finding in the verdict too, and the doctor lists it once. */
+export function isSameProblem(finding: Finding, reason: Finding): boolean {
+  if (finding.gauge !== undefined && finding.gauge !== reason.gauge) return false;
+  // The verdict has at most one finding per replication slot, whatever its code.
+  const isSameCondition = finding.slot === undefined ? finding.code === reason.code : finding.slot === reason.slot;
+  if (!isSameCondition || finding.system !== reason.system) return false;
+
+  const subjects = subjectsOf(reason);
+  if (subjects.length === 0) return finding.member === undefined;
+  return subjectsOf(finding).some((member) => subjects.includes(member));
+}
+
 const toDoctorCheck = (system: SystemName, rule: CheckRule<SystemName>): DoctorCheck => ({
   ...rule,
+  replaces: isSameProblem,
   find({ stackState, containers, hasChangingAddresses = false, memberFacts }) {
     if (stackState === null) return [];
     const stack = { ...stackState, containers, platform: { hasChangingAddresses } };
@@ -36,10 +49,10 @@ const verdictChecks: readonly DoctorCheck[] = [
   ),
 ];
 
-/** The checks based on what the members report, the containers' last log lines, and the fault journal. */
+/** The checks based on what the members report, their restarts and logs, and the fault journal. */
 export const stackChecks: readonly DoctorCheck[] = [
   ...systemNames.flatMap((system) => listCheckRules(system).map((rule) => toDoctorCheck(system, rule))),
-  ...crashLoopChecks,
+  crashLoopCheck,
   recurringLogLineCheck,
   ...journalChecks,
 ];
@@ -49,7 +62,11 @@ export const doctorChecks: readonly DoctorCheck[] = [
   unverifiedConnectionCheck,
   // The fixes of the container checks use the `docker` command, so they are skipped where that cannot reach the stack.
   ...containerChecks.map(
-    (check): DoctorCheck => ({ ...check, find: (facts) => (facts.lacksEngineCli ? [] : (check.find?.(facts) ?? [])) }),
+    (check): DoctorCheck => ({
+      ...check,
+      lists: (finding, state, facts) => !facts.lacksEngineCli && check.lists?.(finding, state, facts) === true,
+      find: (facts) => (facts.lacksEngineCli ? [] : (check.find?.(facts) ?? [])),
+    }),
   ),
   ...stackChecks,
   ...verdictChecks,

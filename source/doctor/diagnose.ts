@@ -14,7 +14,7 @@ import { locateSettingsInFix } from '../stack/setting-advice.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { areaOf, type Diagnosis, type DoctorCheck, type DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
-import { isSameProblem } from './same-problem.ts';
+import { chooseFix } from './doctor-hints.ts';
 
 type Result = {
   readonly check: DoctorCheck;
@@ -70,9 +70,10 @@ function describeUnreadNatRules({ engine, stackState }: DoctorFacts): readonly s
   return isRelevant ? ['NAT rules: reading them with iptables-save requires root'] : [];
 }
 
-function listReasons(checks: readonly DoctorCheck[], { stackState }: DoctorFacts): readonly Result[] {
+function listReasons(checks: readonly DoctorCheck[], facts: DoctorFacts): readonly Result[] {
+  const { stackState } = facts;
   return (stackState?.report.verdict.reasons ?? []).flatMap((finding) => {
-    const check = stackState && checks.find(({ lists }) => lists?.(finding, stackState));
+    const check = stackState && checks.find(({ lists }) => lists?.(finding, stackState, facts));
     return check ? { check, finding, reasons: [finding] } : [];
   });
 }
@@ -80,7 +81,7 @@ function listReasons(checks: readonly DoctorCheck[], { stackState }: DoctorFacts
 function runCheck(check: DoctorCheck, facts: DoctorFacts): readonly Result[] {
   const report = facts.stackState?.report;
   return (check.find?.(facts) ?? []).map((finding) => {
-    const reasons = report?.verdict.reasons.filter((reason) => isSameProblem(finding, reason, report)) ?? [];
+    const reasons = report?.verdict.reasons.filter((reason) => check.replaces?.(finding, reason)) ?? [];
     return { check, finding, reasons };
   });
 }
@@ -157,26 +158,15 @@ const isCustomStack = (facts: DoctorFacts): boolean =>
 const repeatsAcceptedFinding = ({ reasons }: Result): boolean =>
   reasons.length > 0 && reasons.every(({ isAccepted }) => isAccepted);
 
-/** Whether the verdict's explanation is better than the check's, which only guesses from the server's messages. */
-function saysMoreThanCheck(reason: Finding, { stackState }: DoctorFacts): boolean {
-  const explanation = stackState === null ? undefined : findExplanation(reason, stackState.snapshot);
-  return explanation !== undefined && (reason.system === 'containers' || explanation.diagnosis !== undefined);
-}
-
-/** Builds the entry for a check's own finding. The verdict's text and fix replace the check's where they say more. */
+/** Builds the entry for a check's own finding, with the evidence of the verdict's findings that it replaces. */
 function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): DoctorEntry {
   const { id, what, why, source } = check;
   const outage = reasons.find(({ level }) => level === 'down');
-  // For a stopped container, prefer the verdict's fix, which knows whether starting the container is safe and useful.
-  const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' || reason.code === 'containers.not-running');
-  const explained = reasons.find((reason) => saysMoreThanCheck(reason, facts));
-  const { evidence = [], quotesLog } = explained ?? finding;
-  // A finding that quotes the log itself needs none of the verdict's evidence.
-  const verdictEvidence = quotesLog ? [] : reasons.flatMap((other) => other.evidence ?? []);
+  // For a stopped member, prefer the verdict's fix, which knows whether starting it is safe and useful.
+  const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' && reason.fix !== undefined);
+  const evidence = [finding, ...reasons].flatMap((other) => other.evidence ?? []);
   const defaultFix = (isCustomStack(facts) ? check.customStackFix : undefined) ?? check.fix ?? fixOf(finding);
-  // The fix comes from the first of: the verdict's explanation, its finding about a stopped container, the check.
-  const fixSource = stopped?.fix === undefined ? finding : stopped;
-  const { fix = defaultFix, risk } = explained === undefined ? fixSource : { ...explained, fix: fixOf(explained) };
+  const { fix = defaultFix, risk } = stopped ?? finding;
 
   return {
     check: id,
@@ -185,11 +175,11 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
     what,
     level: finding.level === 'down' || outage !== undefined ? 'bad' : 'warning',
     subject: finding.member ?? null,
-    text: (explained ?? finding).text,
+    text: finding.text,
     ...(outage && { effect: outage.text }),
     ...(finding.cause && { cause: finding.cause }),
-    how: [...new Set([...evidence, ...verdictEvidence, ...listContext(reasons)])].join('; '),
-    why: explained === undefined ? why : describeCode(explained.code).meaning,
+    how: [...new Set([...evidence, ...listContext(reasons)])].join('; '),
+    why,
     mend: facts.stackState === null ? fix : locateSettingsInFix(fix, finding, facts.stackState.snapshot),
     risk,
     source,
@@ -210,7 +200,7 @@ function toVerdictEntry({ check, finding }: Result, { stackState }: DoctorFacts)
     ...(cause && { cause }),
     how: [`paws-top status: ${code}`, ...evidence, ...listContext([finding])].join('; '),
     why: check.severity === undefined ? describeCode(code).meaning : check.why,
-    mend: fixOf(finding),
+    mend: stackState === null ? fixOf(finding) : chooseFix(finding, stackState.report),
     risk: finding.risk,
     source: check.source,
   };

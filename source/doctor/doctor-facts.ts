@@ -41,7 +41,7 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
   const buildEngineFailureFacts = async (error: unknown): Promise<DoctorFacts> => {
     const readFailures = ['the engine and its containers: no container engine is available'];
     const noEngine = await describeMissingEngine(error, dependencies);
-    return { ...emptyFacts, stackState: await pendingState, machine, noEngine, lastLogLines: {}, readFailures };
+    return { ...emptyFacts, stackState: await pendingState, machine, noEngine, readFailures };
   };
 
   const platformOrError = await dependencies.connect().catch((error: unknown) => error);
@@ -64,7 +64,6 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
       stackState: await pendingState,
       machine,
       addressProblem: toProblem(error),
-      lastLogLines: {},
       readFailures: ['the members: none could be queried'],
     };
   } finally {

@@ -32,7 +32,7 @@ export function formatFindings(findings: readonly DoctorEntry[]): readonly (read
     for (const finding of group) {
       lines.push(labeledLine(null, withSubject(finding), finding));
       // `finding.effect` is what the verdict says about the same problem. The label `effect` is for consequences.
-      if (finding.effect !== undefined && !finding.text.includes(finding.effect))
+      if (finding.effect !== undefined && finding.effect !== finding.text)
         lines.push(labeledLine('means', finding.effect));
       lines.push(labeledLine('found', finding.how));
       for (const { text } of consequences.get(finding) ?? []) lines.push(labeledLine('effect', text));

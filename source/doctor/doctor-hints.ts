@@ -1,7 +1,8 @@
 import { shell } from '../base/quoting.ts';
-import type { Finding } from '../model/finding.ts';
+import { conditionOf, type Finding, fixOf, kindOf } from '../model/finding.ts';
 import { adviseOnFailure, isErrorExit } from '../model/member-reasons.ts';
 import type { ContainerRow, MemberRowBase, Report } from '../model/report.ts';
+import { healthLogCommand } from '../platform/engine-cli.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 
@@ -13,6 +14,15 @@ type HintContext = {
   /** False outside the screen, where no key opens a log. */
   readonly hasKeys?: boolean;
 };
+
+/** Returns the finding's fix. Without one, a stopped or unhealthy container gets the command that suits its state. */
+export function chooseFix(finding: Finding, report: Report): string {
+  const isAboutState =
+    kindOf(finding) === 'stopped' || ['not-running', 'member-unhealthy'].includes(conditionOf(finding.code));
+  if (finding.fix !== undefined || !isAboutState) return fixOf(finding);
+  const hint = suggestFixForReason(finding, { report, findings: [], allowsActions: false, hasKeys: false });
+  return hint ?? fixOf(finding);
+}
 
 /** Suggests a short fix for a verdict reason, from the doctor's findings or else from the container's state. */
 export function suggestFixForReason(
@@ -57,7 +67,7 @@ function suggestEngineFix({ state, error }: Report['engine']): string | null {
 type Subject = Pick<Finding, 'system' | 'member'>;
 
 /** Returns the names of the member that a finding is about, and of its container. */
-export function listSubjectNames(subject: Subject, report: Report): readonly string[] {
+function listSubjectNames(subject: Subject, report: Report): readonly string[] {
   const row = findContainer(subject, report);
   return [subject.member, row?.name, row?.replica ?? row?.service].filter((name) => name != null);
 }
@@ -87,8 +97,11 @@ function suggestContainerFix(row: ContainerRow, allowsActions: boolean, hasKeys:
     case 'dead':
       return withShortcut('S', shell`docker start ${name}`);
     case 'restarting':
-      return hasKeys ? 'press l to see why it exits' : null;
+      return hasKeys
+        ? 'press l to see why it exits'
+        : `Read its log: ${shell`paws-top logs ${row.replica ?? row.service ?? name}`}`;
     default:
-      return hasKeys && health === 'unhealthy' ? 'press l to read its logs' : null;
+      if (health !== 'unhealthy') return null;
+      return hasKeys ? 'press l to read its logs' : healthLogCommand(name);
   }
 }

@@ -1,11 +1,10 @@
-/** Reads what the systems' checks ask for, and the logs of containers that have crashed. */
+/** Reads what the systems' checks ask for. */
 import { formatList } from '../base/format.ts';
 import type { SystemName } from '../base/topology.ts';
 import { loadInspections } from '../evidence/inspect.ts';
 import { LogSource } from '../evidence/observe/log-source.ts';
 import { InspectionFacts } from '../evidence/rules/fact-reads.ts';
 import { toRuleInput } from '../evidence/rules/input.ts';
-import { readCrashedContainerLogs } from '../systems/advice/facts-logs.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { createReadFailureCollector } from '../systems/clients/read-failures.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
@@ -22,22 +21,20 @@ export const listCheckRules = (system: SystemName): readonly CheckRule<SystemNam
 export async function readMemberFacts(
   stack: Stack,
   stackState: DoctorFacts['stackState'],
-): Promise<Pick<DoctorFacts, 'memberFacts' | 'lastLogLines' | 'readFailures'>> {
-  const { platform, access, containers } = stack;
+): Promise<Pick<DoctorFacts, 'memberFacts' | 'readFailures'>> {
+  const { platform, access } = stack;
   const unchecked = createReadFailureCollector();
   const listed = access.filter(({ member }) => member.container === '').map(({ member }) => member.name);
   if (listed.length > 0) {
     const what = `The host, logs and configuration files of ${formatList(listed)}`;
     unchecked.add(`${what}: unavailable for members listed by address`);
   }
-  if (stackState === null) unchecked.add('the health of the members: they have not been polled');
+  if (stackState === null) unchecked.add('the health of the containers and members: they have not been polled');
 
   const readLog: FactContext['readLog'] = (details) => new LogSource({ platform, details, now: Date.now }).readRecent();
-  const [memberFacts, lastLogLines] = await Promise.all([
-    stackState === null ? {} : settleChecks({ ...stackState, ...stack, inspections, unchecked, readLog }),
-    readCrashedContainerLogs(platform, containers, Date.now(), unchecked),
-  ]);
-  return { memberFacts, lastLogLines, readFailures: unchecked.messages() };
+  const memberFacts =
+    stackState === null ? {} : await settleChecks({ ...stackState, ...stack, inspections, unchecked, readLog });
+  return { memberFacts, readFailures: unchecked.messages() };
 }
 
 async function settleChecks(context: FactContext): Promise<DoctorFacts['memberFacts']> {

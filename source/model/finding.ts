@@ -87,3 +87,7 @@ export const withoutFix = ({ fix: _fix, risk: _risk, ...finding }: Finding): Fin
 /** Replaces a finding's fix and risk, if there is another fix. */
 export const withFix = (finding: Finding, fix: Fix | undefined): Finding =>
   fix === undefined ? finding : { ...withoutFix(finding), ...toAdvice(fix) };
+
+/** Returns the names of the members or services that a finding is about. */
+export const subjectsOf = ({ member, members = [] }: Finding): readonly string[] =>
+  member === undefined ? members : [member];

@@ -57,8 +57,7 @@ const inspectFields = {
   environment: 'Config.Env',
   networks: 'NetworkSettings.Networks',
   memoryLimit: 'HostConfig.Memory',
-  state: 'State',
-  paused: 'State.Paused',
+  restarts: 'RestartCount',
   health: 'State.Health',
   outOfMemory: 'State.OOMKilled',
 };

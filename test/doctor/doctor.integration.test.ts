@@ -63,8 +63,8 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
 
   const { code, diagnosis, found, ms } = await examineUntil(project, ({ found }) => {
     for (const [check, text] of Object.entries({
-      paused: `^${database}: `,
-      ended: `^${project}-failed-1: .*code 3$`,
+      paused: '^database: .*paused',
+      ended: '^failed: .*exit 3',
       'default-passwords': `^${database}: REDIS_PASSWORD `,
       'open-ports': /: 0\.0\.0\.0:\d+ \(.* 6379\)/,
       drift: /^: .* since database was/,
@@ -92,7 +92,7 @@ test('problems too destructive for the included stack are found on a misconfigur
     // Nothing uses the two etcd clusters as one.
     expect(found('etcd.clusters')).toEqual([]);
     expect(['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found)).toEqual([
-      [expect.stringMatching(`^${misconfigured}-loop-1: .* cannot resolve`)],
+      [expect.stringMatching(/^loop: .* cannot resolve/)],
       expect.arrayContaining([
         expect.stringMatching(/^sentinel1: .* look up host names/),
         expect.stringMatching(/^sentinel2: .* look up host names/),

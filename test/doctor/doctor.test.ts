@@ -32,8 +32,8 @@ test('each finding is printed with its problem, evidence, reason, fix and source
   const text = formatDoctorOutput(unhealthyDiagnosis, plain);
   for (const { subject, text: what, why, how } of allFindings) {
     const unwrapped = text.replaceAll(/\n {9}/g, ' ');
-    for (const fragment of [`${subject === null ? '' : `${subject}: `}${what}`, why, how])
-      expect(unwrapped).toContain(fragment);
+    const prefix = subject === null || what.startsWith(`${subject} `) ? '' : `${subject}: `;
+    for (const fragment of [prefix + what, why, how]) expect(unwrapped).toContain(fragment);
   }
   // Commands are not wrapped.
   const wide = text.split('\n').filter((line) => displayWidth(line) > 80);

@@ -68,9 +68,9 @@ test('the doctor explains a restart loop, reports no false drift, and does not m
   expect(findings.map(({ check, subject, text, how }) => [check, subject, text, how])).toEqual([
     [
       'containers.restart-loop',
-      `${project}-broken-1`,
-      expect.stringMatching(/\(\d+ restarts?\)/),
-      expect.stringMatching(/: upstream is not configured; protected-mode .* broken/),
+      'broken',
+      expect.stringMatching(/^broken /),
+      expect.stringMatching(/: upstream is not configured; .*protected-mode .* broken/),
     ],
     [
       'containers.default-passwords',

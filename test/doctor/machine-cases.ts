@@ -1,5 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { expect } from 'vitest';
+import { inspections } from '../../source/doctor/member-facts.ts';
+import { findKnownFix } from '../../source/evidence/advise/known-fix.ts';
+import { quoteExit } from '../../source/evidence/explain/exits.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { EngineFacts } from '../../source/platform/diagnostics.ts';
@@ -60,7 +64,6 @@ export const healthyMachine: DoctorFacts = {
   containers,
   compose: { file },
   memberFacts: {},
-  lastLogLines: {},
   readFailures: [],
 };
 
@@ -98,6 +101,20 @@ export const inState = (
   })),
   stackState: withSnapshotChanges(withContainerFields(service, container)).stackState,
 });
+
+/** Adds what an inspection makes of the engine's error about a member. */
+async function withEngineError(...[name, ...changes]: Parameters<typeof inState>): Promise<DoctorFacts> {
+  const facts = inState(name, ...changes);
+  const { snapshot, report } = facts.stackState ?? expect.unreachable();
+  const details = facts.containers.find(({ container }) => container.service === name) ?? expect.unreachable();
+  const finding = report.verdict.reasons.find(({ member }) => member === name) ?? expect.unreachable();
+  const source = { name, system: finding.system, member: null, details };
+  const input = { snapshot, report, inspections, findKnownFix, access: [], containers: facts.containers };
+  const quotes = await quoteExit(source as never, { finding } as never, input as never);
+  const explanations = [quotes?.explanation ?? expect.unreachable()];
+  const evidence = { at: now, entryPoints: [], limits: [], recurringLogLines: [], unchecked: [], reasons: [] };
+  return { ...facts, stackState: stateOf({ ...snapshot, evidence: { ...evidence, explanations } }) };
+}
 
 const withEnv = (env: Readonly<Record<string, string>>, argv?: readonly string[]): DoctorFacts =>
   withContainer('patroni1', (each) => ({ env: { ...each.env, ...env }, ...(argv === undefined ? {} : { argv }) }));
@@ -336,39 +353,39 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
     'a container was killed',
     inState('redis2', { state: 'exited', exitCode: 137 }),
     'bad',
-    'paws-redis2-1',
-    /killed$/,
+    'redis2',
+    /stopped \(exit 137\)/,
   ),
   problemCase(
     'containers.ended',
     'a container was stopped',
     inState('redis2', { state: 'exited', exitCode: 0 }),
     'bad',
-    'paws-redis2-1',
-    /stopped/,
+    'redis2',
+    /stopped \(exit 0\)/,
   ),
   problemCase(
     'containers.ended',
     'a container exited with an error',
     inState('backend', { state: 'exited', exitCode: 3 }),
     'bad',
-    'paws-backend-1',
-    /code 3$/,
+    'backend',
+    /exit 3/,
   ),
   problemCase(
     'containers.ended',
     'a container failed to start',
-    inState('redis2', { state: 'created' }, { startError: 'port is already allocated' }),
+    await withEngineError('redis2', { state: 'created' }, { startError: 'port is already allocated' }),
     'bad',
-    'paws-redis2-1',
-    /: port is already allocated$/,
+    'redis2',
+    /not been started/,
   ),
   problemCase(
     'containers.paused',
     'a container is paused',
     inState('etcd1', { state: 'paused' }),
     'bad',
-    'paws-etcd1-1',
+    'etcd1',
     /paused/,
   ),
   problemCase(
@@ -376,7 +393,7 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
     'a health check fails',
     inState('etcd1', { health: 'unhealthy' }),
     'bad',
-    'paws-etcd1-1',
+    'etcd1',
     /health check/,
   ),
   problemCase(
@@ -390,10 +407,10 @@ export const machineProblemCases: readonly CheckProblemCase[] = [
   problemCase(
     'containers.out-of-memory',
     'the kernel killed a container',
-    inState('patroni2', { state: 'exited', exitCode: 137 }, { oomKilled: true }),
+    await withEngineError('patroni2', { state: 'exited', exitCode: 137 }, { oomKilled: true }),
     'bad',
-    'paws-patroni2-1',
-    /384M/,
+    'patroni2',
+    /exit 137.* memory/,
   ),
   problemCase(
     'containers.out-of-memory',

@@ -35,7 +35,7 @@ test('every machine and container check has a test case that triggers it', () =>
   expect(new Set(machineProblemCases.map(({ check }) => check))).toEqual(new Set(own));
 });
 
-test('timeouts reading container metrics, the Compose version or last log lines add no findings', () => {
+test('timeouts reading container metrics or the Compose version add no findings', () => {
   const timeout: Problem = { kind: 'timeout', message: 'no answer', cause: null, tookMs: 2_000 };
   const usage = { status: 'failed', value: null, at: null, tookMs: null, problem: timeout } as const;
   const snapshot = withChanges(healthySnapshot(), withContainerFields('redis1', { usage }));
@@ -43,12 +43,6 @@ test('timeouts reading container metrics, the Compose version or last log lines 
   expect(
     diagnosisOf({ ...healthyMachine, engine, stackState: { snapshot, report: assessSnapshot(snapshot) } }).findings,
   ).toEqual([]);
-
-  const looping = containerWith({ container: { name: 'loop', state: 'restarting', restarts: 7 }, pid: null });
-  const unread = diagnosisOf({ ...healthyMachine, containers: [looping], lastLogLines: { loop: null } }).findings;
-  expect(unread.map(({ how }) => how)).toEqual([expect.stringContaining('cannot read')]);
-  const silent = diagnosisOf({ ...healthyMachine, containers: [looping], lastLogLines: { loop: [] } }).findings;
-  expect(silent.map(({ how }) => how)).toEqual([expect.stringContaining('logged nothing')]);
 });
 
 test('findings never contain a password’s value', () => {

@@ -506,12 +506,23 @@ export const stackCases: readonly DoctorCase[] = [
   doctorCase(
     'containers.restart-loop',
     'the log shows the cause',
-    ['bad', 'paws-sentinel1-1', /\(7 restarts\): .* resolve/],
+    ['bad', 'sentinel1', /keeps restarting: .* resolve/],
     (facts) => {
       for (const container of facts.stackState?.snapshot.containers ?? []) {
         if (container.service === 'sentinel1') Object.assign(container, { state: 'restarting', restarts: 7 });
       }
-      facts.lastLogLines['paws-sentinel1-1'] = ["# Can't resolve instance hostname.", 'Failed to configure'];
+      const finding = { code: 'sentinel.member-down', system: 'sentinel', member: 'sentinel1' } as const;
+      quoteLog(facts, finding, "# Can't resolve instance hostname.");
+    },
+  ),
+  doctorCase(
+    'containers.restart-loop',
+    'a member answers between two crashes',
+    ['bad', 'paws-sentinel1-1', /\(7 restarts\)$/],
+    (facts) => {
+      const { containers = [], at = 0 } = facts.stackState?.snapshot ?? {};
+      const container = containers.find(({ service }) => service === 'sentinel1');
+      Object.assign(container ?? {}, { restarts: 7, startedAt: at - 30_000 });
     },
   ),
 ];

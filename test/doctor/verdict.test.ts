@@ -2,9 +2,8 @@ import { expect, test } from 'vitest';
 import { describeCode, rowsByCode } from '../../source/base/codes/codes.ts';
 import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { parseProjectFile } from '../../source/config/project-file.ts';
-import { doctorChecks } from '../../source/doctor/checks.ts';
+import { doctorChecks, isSameProblem } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/diagnose.ts';
-import { isSameProblem } from '../../source/doctor/same-problem.ts';
 import { createObstacle, createReason } from '../../source/model/member-reasons.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { mergeDiscovery } from '../../source/monitor/merge-discovery.ts';
@@ -67,7 +66,7 @@ test.each([
 
 test('a stopped leader keeps what the verdict says about the outage', () => {
   const [first] = diagnoseStopped('patroni2').findings;
-  expect(first).toMatchObject({ codes: ['patroni.leader-down'], effect: expect.stringContaining('patroni2') });
+  expect(first).toMatchObject({ codes: ['patroni.leader-down'], text: expect.stringContaining('no new leader') });
 });
 
 test('a doctor that could not read something does not say "no findings"', () => {
@@ -96,12 +95,9 @@ test('a finding that is down never becomes a note', () => {
   expect(assessSnapshot(snapshot).verdict.level).toBe('down');
 });
 
-test('accepting a code also accepts the check that repeats it, but accepting a check hides no part of the verdict', () => {
+test('an accepted code is no finding under the check that lists it, but accepting a check hides no part of the verdict', () => {
   expect(diagnoseStopped('backend', ['containers.not-running']).findings).toEqual([]);
-  expect(diagnoseStopped('etcd3', ['containers.ended'])).toMatchObject({
-    findings: [{ codes: ['etcd.member-down'] }],
-    notes: [{ code: 'containers.ended' }],
-  });
+  expect(diagnoseStopped('etcd3', ['containers.ended'])).toMatchObject({ findings: [{ codes: ['etcd.member-down'] }] });
 });
 
 const parseAccepted = (value: string) => parseProjectFile(`stack: a\naccept: ${value}\n`, 'a.yaml', {}).accepted;
@@ -131,15 +127,14 @@ test("the project file's settings outlast a second discovery", () => {
 });
 
 test('findings are joined by their subjects, whatever their messages say', () => {
-  const report = assessSnapshot(h.healthySnapshot());
   const tilt = createFinding('sentinel.tilt', 'warning', 'sentinel1', 'tilted', 'INFO');
   const reason = createReason('sentinel.tilt', 'degraded', null, 'sentinel1 is fine');
-  expect(isSameProblem(tilt, { ...reason, members: ['sentinel2'] }, report)).toBe(false);
-  expect(isSameProblem(tilt, { ...reason, text: '', members: ['sentinel1', 'sentinel2'] }, report)).toBe(true);
+  expect(isSameProblem(tilt, { ...reason, members: ['sentinel2'] })).toBe(false);
+  expect(isSameProblem(tilt, { ...reason, text: '', members: ['sentinel1', 'sentinel2'] })).toBe(true);
 
   const quota = { ...createReason('etcd.limit-near', 'degraded', 'etcd1', 'nearly full'), gauge: 'quota' };
-  expect(isSameProblem(quota, quota, report)).toBe(true);
-  expect(isSameProblem(quota, { ...quota, gauge: 'disk' }, report)).toBe(false);
+  expect(isSameProblem(quota, quota)).toBe(true);
+  expect(isSameProblem(quota, { ...quota, gauge: 'disk' })).toBe(false);
 });
 
 test("a resync loop is the verdict's finding, also while the link is up", () => {
@@ -176,7 +171,7 @@ test('a finding about one slot does not hide that about another', () => {
   const physicalSlots = ['first', 'second'].map((name) => ({ name, isActive: false, wasUsed: true }));
   const report = assessSnapshot(snapshotOf(primary('a', { physicalSlots })));
   const lost = { ...createFinding('postgres.slot-lost', 'bad', 'a', 'lost', 'SQL'), slot: 'second' };
-  expect(report.verdict.reasons.filter((reason) => isSameProblem(lost, reason, report))).toMatchObject([
+  expect(report.verdict.reasons.filter((reason) => isSameProblem(lost, reason))).toMatchObject([
     { code: 'postgres.slot-inactive', slot: 'second' },
   ]);
 });
@@ -215,14 +210,23 @@ test.each([
   ['a worker between two rounds', { state: 'restarting', exitCode: 0, restarts: 9, role: null }, []],
   ['a worker that crashes', { state: 'restarting', exitCode: 1, restarts: 9, role: null }, ['containers.restart-loop']],
 ] as const)('the doctor and the verdict agree about %s', (_, container, checks) => {
-  const facts = { ...inState('backend', container), lastLogLines: { 'paws-backend-1': [] } };
+  const facts = inState('backend', container);
   expect(listChecks(facts)).toEqual(checks);
   expect(facts.stackState?.report.verdict.level).toBe(checks.length === 0 ? 'ok' : 'degraded');
 });
 
-test('the containers are judged even if the members could not be polled', () => {
-  expect(listChecks({ ...inState('redis2', { state: 'exited', exitCode: 0 }), stackState: null })).toEqual([
-    'containers.ended',
+test.each([
+  ['redis2', { state: 'exited', exitCode: 137 }, 'docker start paws-redis2-1'],
+  ['backend', { state: 'exited', exitCode: 137 }, 'docker start paws-backend-1'],
+  ['backend', { state: 'exited', exitCode: 3 }, 'paws-top logs backend'],
+  ['backend', { state: 'restarting', exitCode: 3 }, 'paws-top logs backend'],
+  ['backend', { state: 'paused' }, 'docker unpause paws-backend-1'],
+  ['etcd1', { health: 'unhealthy' }, '.State.Health.Log}}" paws-etcd1-1'],
+] as const)('the fix for %s in the state %j has its command', (service, container, command) => {
+  const facts = inState(service, container);
+  const { findings } = evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 0 });
+  expect(findings.filter(({ subject }) => subject === service)).toMatchObject([
+    { level: 'bad', mend: expect.stringContaining(command) },
   ]);
 });
 

@@ -5,8 +5,8 @@
  */
 
 import { clip } from '../../base/format.ts';
-import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
-import { type Finding, fixOf, kindOf } from '../../model/finding.ts';
+import { chooseFix } from '../../doctor/doctor-hints.ts';
+import { type Finding, fixOf } from '../../model/finding.ts';
 import { findQuoteIn } from '../../model/quotes.ts';
 import type { Report } from '../../model/report.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
@@ -183,15 +183,6 @@ function groupLines(
 
   const effects = consequences.flatMap(({ text }) => labelled('effect', 'dim', wrap(text, options), options));
   return [...lines, ...effects];
-}
-
-/** Returns the finding's fix or, for a stopped container without one, the command that starts it. */
-function chooseFix(finding: Finding, report: Report): string {
-  const isStopped = finding.fix === undefined && kindOf(finding) === 'stopped';
-  const hint = isStopped
-    ? suggestFixForReason(finding, { report, findings: [], allowsActions: false, hasKeys: false })
-    : null;
-  return hint ?? fixOf(finding);
 }
 
 const wrap = (text: string, { width }: TextOptions): string[] => wrapAdvice(text, width - indent.length);

@@ -1,6 +1,8 @@
 /** Quotes why a member's container has stopped by itself. */
 
+import { formatBytes } from '../../base/format.ts';
 import { idOf } from '../../model/finding.ts';
+import { adviseOnFailure } from '../../model/member-reasons.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { crashLoopWindowMs } from '../../systems/advice/facts-logs.ts';
 import { groupMessages } from './messages.ts';
@@ -13,11 +15,16 @@ export const signalExitCodes: readonly (number | null)[] = [129, 130, 131, 137, 
 /** 128 + SIGKILL. */
 const killedExitCode = 137;
 
+/** The flag alone stays set if the kernel killed only a child process, which the server may have survived. */
+export const wasKilledForMemory = ({ container, oomKilled }: ContainerDetails): boolean =>
+  oomKilled === true && container.state !== 'running' && container.exitCode === killedExitCode;
+
 /** Returns why the engine could not start a container, or has ended it. */
-export function findEngineError({ container, startError, oomKilled }: ContainerDetails): string | null {
-  if (container.state === 'running' || container.state === 'paused') return null;
-  // The flag stays set if the kernel killed only a child process, which the server may have survived.
-  return startError ?? (oomKilled && container.exitCode === killedExitCode ? 'out of memory' : null);
+export function findEngineError(details: ContainerDetails): string | null {
+  const { state, memoryLimitBytes } = details.container;
+  if (state === 'running' || state === 'paused') return null;
+  const limit = memoryLimitBytes === null ? '' : ` (limit ${formatBytes(memoryLimitBytes)})`;
+  return details.startError ?? (wasKilledForMemory(details) ? `out of memory${limit}` : null);
 }
 
 /** Resolves with null if the container was stopped on request, or if nothing shows why it has stopped. */
@@ -31,8 +38,10 @@ export async function quoteExit(source: Source, scope: Scope, input: QuoteInput)
 
   const text = toQuotedText(error, source, input);
   const quote = `the engine reports: ${text}`;
+  const needsAdvice = details.startError !== undefined && scope.finding.fix === undefined;
+  const advice = needsAdvice ? { fix: adviseOnFailure(source.name, details.startError) } : {};
   return {
-    explanation: { ...idOf(scope.finding), exitCode, quote, ...input.findKnownFix(text, source, input) },
+    explanation: { ...idOf(scope.finding), exitCode, quote, ...advice, ...input.findKnownFix(text, source, input) },
     facts: [],
   };
 }

@@ -40,7 +40,7 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
   if (state === 'exited' && isJob)
     return exitCode === 0
       ? { state: 'finished', remarks: [] }
-      : { ...toProblem('failing', `is a job that failed (exit ${exitCode})`), problem: state };
+      : toProblem('failing', `is a job that failed (exit ${exitCode})`);
 
   // A container without a `role` runs no program that paws-top recognises, so it may be meant to exit.
   const hasEndedWell = exitCode === 0 && role === null;
@@ -49,7 +49,7 @@ export function judgeService(input: ServiceInput): ServiceJudgement {
 
   // A crash loop names no dependents, so that its text is the same as that of `describeCrash` between two crashes.
   const text = describeContainerProblem(container) + (state === 'restarting' ? '' : describeDependents(input));
-  return { ...toProblem(classifyNotRunning(input), text), problem: state };
+  return toProblem(classifyNotRunning(input), text);
 }
 
 function describeDependents({ dependents = [] }: ServiceInput): string {
@@ -121,7 +121,7 @@ function judgeCleanExit(input: ServiceInput): ServiceJudgement {
 function judgeRunning(input: ServiceInput): ServiceJudgement {
   const { container, observed } = input;
   const crash = observed === undefined ? null : describeCrash(input, observed);
-  if (crash?.level === 'degraded') return { state: 'failing', remarks: [crash], problem: 'restarting' };
+  if (crash?.level === 'degraded') return { state: 'failing', remarks: [crash] };
 
   const unobserved = { state: input.isAnswering ? 'serving' : 'running', remarks: [] } as const;
   const byPorts = observed === undefined || container.isJob ? unobserved : judgePorts({ ...input, observed });
@@ -129,10 +129,10 @@ function judgeRunning(input: ServiceInput): ServiceJudgement {
   if (container.health === 'unhealthy') {
     const text = 'is running, but its health check fails';
     const remark: ServiceRemark = { code: 'containers.unhealthy', level: 'degraded', text };
-    return { state: 'failing', remarks: [...failures, remark], problem: 'unhealthy' };
+    return { state: 'failing', remarks: [...failures, remark] };
   }
   if (container.health === 'starting' && failures.length === 0)
-    return { ...toProblem('starting', 'is starting', { code: 'containers.starting' }), problem: 'starting' };
+    return toProblem('starting', 'is starting', { code: 'containers.starting' });
   // `closedMs` is null unless it has stopped serving a port that it was seen to serve.
   if (crash !== null && byPorts.state === 'starting' && observed?.closedMs === null)
     return toProblem('starting', 'has crashed, and does not listen again yet', { loggedError: crash.loggedError });

@@ -29,12 +29,7 @@ export type ServiceRemark = Pick<Finding, 'code' | 'level' | 'text'> & {
   readonly loggedError?: string | null | undefined;
 };
 
-/** A problem of the container itself, as opposed to one of its ports, its work or its dependents. */
-export type ContainerProblem = Exclude<Container['state'], 'running'> | 'unhealthy' | 'starting';
-
 export type ServiceJudgement = {
   readonly state: ServiceState;
   readonly remarks: readonly ServiceRemark[];
-  /** Selects the check of the doctor that adds the details. A crash loop is `restarting`, also between two crashes. */
-  readonly problem?: ContainerProblem;
 };

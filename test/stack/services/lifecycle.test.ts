@@ -31,11 +31,11 @@ function judge({ observed, input, ...changes }: Situation) {
   return judgeService({ container, observed: observed && { ...quiet, ...observed }, ...input });
 }
 
-/** Returns the state, each remark's code and level, and the container's problem. */
+/** Returns the state, and each remark's code and level. */
 function summarize(situation: Situation): string {
-  const { state, remarks, problem } = judge(situation);
+  const { state, remarks } = judge(situation);
   const codes = remarks.map(({ code, level }) => `${code.replace('containers.', '')}:${level}`);
-  return [state, ...codes, ...(problem ? [`(${problem})`] : [])].join(' ');
+  return [state, ...codes].join(' ');
 }
 
 function exit(code: number | null, ranMs: number | null, wasRequested: boolean | null = false): ServiceExit {
@@ -45,35 +45,35 @@ function exit(code: number | null, ranMs: number | null, wasRequested: boolean |
 const ports = [{ hostIp: null, hostPort: 3000, port: 3000 }];
 const exited = (exitCode: number) => ({ state: 'exited', exitCode }) as const;
 const restarting = (exitCode: number) => ({ state: 'restarting', exitCode }) as const;
-const failing = (problem: string): string => `failing not-running:degraded (${problem})`;
-const stopped = (problem: string): string => `stopped not-running:degraded (${problem})`;
+const failing = 'failing not-running:degraded';
+const stopped = 'stopped not-running:degraded';
 
 test.each<[string, Situation, string]>([
   ['was never started', { ...exited(1), isNotStarted: true }, 'stopped'],
   ['is a finished job', { ...exited(0), isJob: true, ports }, 'finished'],
-  ['is a failed job', { ...exited(143), isJob: true }, failing('exited')],
-  ['is a paused job', { state: 'paused', exitCode: 0, isJob: true }, failing('paused')],
-  ['is only created', { state: 'created' }, stopped('created')],
+  ['is a failed job', { ...exited(143), isJob: true }, failing],
+  ['is a paused job', { state: 'paused', exitCode: 0, isJob: true }, failing],
+  ['is only created', { state: 'created' }, stopped],
   [
     'waits for another',
     { state: 'created', waitsFor: [{ service: 'db', until: 'healthy' }] },
-    'starting not-running:degraded (created)',
+    'starting not-running:degraded',
   ],
-  ['has crashed', exited(1), failing('exited')],
-  ['has crashed in a stopped project', { ...exited(1), input: { isProjectStopped: true } }, stopped('exited')],
-  ['was interrupted', exited(130), stopped('exited')],
-  ['was terminated', exited(143), stopped('exited')],
-  ['is a member that has shut down', { ...exited(0), role: 'redis' }, stopped('exited')],
-  ['is restarted after an error', restarting(1), failing('restarting')],
+  ['has crashed', exited(1), failing],
+  ['has crashed in a stopped project', { ...exited(1), input: { isProjectStopped: true } }, stopped],
+  ['was interrupted', exited(130), stopped],
+  ['was terminated', exited(143), stopped],
+  ['is a member that has shut down', { ...exited(0), role: 'redis' }, stopped],
+  ['is restarted after an error', restarting(1), failing],
   ['is restarted after its round', restarting(0), 'running'],
-  ['is restarted, and publishes a port', { ...restarting(0), ports }, failing('restarting')],
+  ['is restarted, and publishes a port', { ...restarting(0), ports }, failing],
   ['has ended unobserved', exited(0), 'finished'],
   ['has ended unobserved, and publishes a port', { ...exited(0), ports }, 'stopped'],
   ['has ended, and had a port that the engine picked', { ...exited(0), observed: { isPublished: true } }, 'stopped'],
   ['runs unobserved', {}, 'running'],
   ['answers our polls', { input: { isAnswering: true } }, 'serving'],
-  ['fails its health check', { health: 'unhealthy' }, 'failing unhealthy:degraded (unhealthy)'],
-  ['awaits its health check', { health: 'starting' }, 'starting starting:degraded (starting)'],
+  ['fails its health check', { health: 'unhealthy' }, 'failing unhealthy:degraded'],
+  ['awaits its health check', { health: 'starting' }, 'starting starting:degraded'],
 ])('a service that %s', (_, situation, expected) => {
   expect(summarize(situation)).toBe(expected);
 });
@@ -96,7 +96,7 @@ test.each<[Situation, string[], string]>([
 const withoutNetwork = { ports, observed: { isPublished: true, networkFix: 'docker network connect' } };
 
 test.each<[Partial<Container>, string]>([
-  [{ health: 'unhealthy' }, 'failing not-serving:degraded unhealthy:degraded (unhealthy)'],
+  [{ health: 'unhealthy' }, 'failing not-serving:degraded unhealthy:degraded'],
   [{ health: 'starting' }, 'failing not-serving:degraded'],
   [{ isJob: true }, 'running'],
 ])('a lost network with %j', (container, expected) => {
@@ -105,11 +105,11 @@ test.each<[Partial<Container>, string]>([
 
 test.each<[string, Partial<ServiceObservation>, string]>([
   ['a stable run', { isPublished: true, exits: [exit(0, 10_000)] }, 'running'],
-  ["a server's short run", { isPublished: true, exits: [exit(0, 9_999)] }, failing('restarting')],
+  ["a server's short run", { isPublished: true, exits: [exit(0, 9_999)] }, failing],
   ['a silent run of a second', { exits: [exit(0, 1_000)] }, 'running'],
-  ['a shorter silent run', { exits: [exit(0, 999)] }, failing('restarting')],
+  ['a shorter silent run', { exits: [exit(0, 999)] }, failing],
   ['a short run that has logged its work', { exits: [exit(0, 5)], lastWords: { error: null } }, 'running'],
-  ['a logged error', { exits: [exit(0, 5_000)], lastWords: { error: 'boom' } }, failing('restarting')],
+  ['a logged error', { exits: [exit(0, 5_000)], lastWords: { error: 'boom' } }, failing],
 ])('a restart after exit 0 and %s', (_, observed, expected) => {
   expect(summarize({ ...restarting(0), observed })).toBe(expected);
 });
@@ -143,10 +143,10 @@ test.each<[string, number, Partial<ServiceObservation>, string]>([
   ['an older crash', 1, { exits: [crash], uptimeMs: 600_001 }, 'running'],
   ['a forgotten exit', 1, { exits: [exit(null, 4_000, null)] }, 'running'],
   ['a forgotten exit with an error', 1, { exits: [exit(null, 4_000, null)], lastWords: { error: 'boom' } }, recovered],
-  ['two crashes', 2, { exits: [crash, crash], uptimeMs: 7_999 }, failing('restarting')],
+  ['two crashes', 2, { exits: [crash, crash], uptimeMs: 7_999 }, failing],
   ['two crashes that it has outlasted', 2, { exits: [crash, crash], uptimeMs: 8_000 }, recovered],
   ['a stop and a crash', 2, { exits: [exit(0, 50, true), crash] }, recovered],
-  ['a stop and two crashes', 3, { exits: [exit(0, 50, true), crash, crash] }, failing('restarting')],
+  ['a stop and two crashes', 3, { exits: [exit(0, 50, true), crash, crash] }, failing],
   ['crashes that are five minutes apart', 2, { exits: [crash, exit(1, 300_000)] }, recovered],
 ])('a running service after %s', (_, restarts, observed, expected) => {
   expect(summarize({ restarts, observed })).toBe(expected);
@@ -161,17 +161,17 @@ test('a server that does not listen again after a crash is shown with its error'
 });
 
 const rebuilding = 'starting rebuilding:ok';
-const starting = 'starting starting:degraded (starting)';
+const starting = 'starting starting:degraded';
 
 test.each<[string, Partial<Container>, Partial<ServiceWatch>, string]>([
   ['replaces it', exited(1), { activity: 'replacing' }, rebuilding],
   ['has replaced it for two minutes', exited(1), { activity: 'replacing', since: 80_000 }, rebuilding],
-  ['has replaced it for longer', exited(1), { activity: 'replacing', since: 79_999 }, failing('exited')],
+  ['has replaced it for longer', exited(1), { activity: 'replacing', since: 79_999 }, failing],
   ['has not yet stopped it', {}, { activity: 'replacing' }, 'running'],
-  ['only copies files', exited(1), {}, failing('exited')],
+  ['only copies files', exited(1), {}, failing],
   ['restarts it', exited(1), { restart: { endedAt: null } }, rebuilding],
   ['has just restarted it', exited(1), { restart: { endedAt: 199_001 } }, rebuilding],
-  ['restarted it a second ago', exited(1), { restart: { endedAt: 199_000 } }, failing('exited')],
+  ['restarted it a second ago', exited(1), { restart: { endedAt: 199_000 } }, failing],
   ['restarted it, and it starts', { health: 'starting' }, { restart: { endedAt: 190_000 } }, rebuilding],
   ['restarted it, and it crashed', { health: 'starting', restarts: 1 }, { restart: { endedAt: 190_000 } }, starting],
 ])('a service whose watch %s', (_, container, changes, expected) => {
@@ -181,5 +181,5 @@ test.each<[string, Partial<Container>, Partial<ServiceWatch>, string]>([
 
 test('a watch explains nothing without the time of the snapshot', () => {
   const watch: ServiceWatch = { service: 'web', activity: 'replacing', since: 0 };
-  expect(summarize({ ...exited(1), input: { watch } })).toBe(failing('exited'));
+  expect(summarize({ ...exited(1), input: { watch } })).toBe(failing);
 });

@@ -61,7 +61,7 @@ const situations: readonly {
     name: 'findings',
     answer: examined(unhealthyFacts),
     until: /\d+ checks, 4 findings, in 1\.4 s/,
-    facts: [/✖ paws-etcd1-1: .*paused/, /found +docker inspect paws-etcd1-1: State\.Paused/, /why +A paused/],
+    facts: [/✖ etcd1 is paused/, /found +paws-top status: etcd\.member-down/, /why +A paused/],
   },
   {
     name: 'none',
@@ -102,7 +102,7 @@ test('findings of one check share their explanation, can be filtered, and are fo
   screen.type('/iptables');
   const kept = await screen.until(/iptables▏/);
   expect(kept).toMatch(/\(machine\.address-rules\)/);
-  expect(kept).not.toMatch(/✖ paws-etcd1-1/);
+  expect(kept).not.toMatch(/✖ etcd1 is paused/);
 });
 
 test('Ctrl+R reruns the doctor while the previous findings stay visible', async () => {
@@ -113,7 +113,7 @@ test('Ctrl+R reruns the doctor while the previous findings stay visible', async 
   expect(requests()).toBe(1);
   screen.type('\x12');
   const text = await screen.until(/4 findings, in 1\.4 s ── checking …/);
-  expect(text).toMatch(/✖ paws-etcd1-1/);
+  expect(text).toMatch(/✖ etcd1 is paused/);
   expect(requests()).toBe(2);
 });
 

@@ -8,6 +8,8 @@ import type { DoctorFacts } from './doctor-facts.ts';
 
 export type CheckArea = 'machine' | 'containers' | SystemName;
 
+export type Lists = (finding: Finding, state: StackState, facts: DoctorFacts) => boolean;
+
 /** A heading under which the doctor lists findings: its own, or those of the verdict. */
 export type Check = {
   /** A unique id that begins with the check's area, such as `sentinel.host-names`. */
@@ -20,7 +22,7 @@ export type Check = {
   /** The reference for this check: a documentation page, source file or issue, or "verified by experiment". */
   readonly source: string;
   /** Selects the verdict's findings that belong under this check. The first check that selects a finding lists it. */
-  readonly lists?: (finding: Finding, state: StackState) => boolean;
+  readonly lists?: Lists;
   /** The grade of what `lists` selects. Without it, a finding is graded by its level, and explained by its code. */
   readonly severity?: Severity;
 };
@@ -31,7 +33,9 @@ export type DoctorCheck = Check & {
   /** The fix for stacks other than the shipped one, if their files and commands differ. */
   readonly customStackFix?: string;
   /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
-  find?(facts: DoctorFacts): readonly CheckFinding[];
+  find?(facts: DoctorFacts): readonly Finding[];
+  /** Whether a finding of the check stands for this one of the verdict, which is then not listed by itself. */
+  readonly replaces?: (finding: Finding, reason: Finding) => boolean;
 };
 
 export const areaOf = ({ id }: Check): CheckArea => id.slice(0, id.indexOf('.')) as CheckArea;
@@ -40,9 +44,6 @@ export const hasCode =
   (...codes: readonly FindingCode[]) =>
   ({ code }: Finding): boolean =>
     codes.includes(code);
-
-/** `explains` lists the verdict's findings that this finding explains, and replaces in the doctor's output. */
-export type CheckFinding = Finding & { readonly explains?: readonly Finding[] };
 
 /** How the doctor grades a finding: `bad` if it causes an outage or loses data, now or in the next failover. */
 export type Severity = 'warning' | 'bad';

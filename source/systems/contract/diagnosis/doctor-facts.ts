@@ -25,8 +25,6 @@ export type DoctorFacts = {
     /** The shell command that recreates the containers. Absent for the included stack. */
     readonly upCommand?: string;
   } | null;
-  /** Last log lines of restarting or exited containers, by container name, oldest first. Null if they could not be read. */
-  readonly lastLogLines: Readonly<Record<string, readonly string[] | null>>;
   /** Connections that do not verify the server; absent if the members are unknown. */
   readonly unverified?: readonly UnverifiedConnection[];
   /** The `docker` command cannot reach the containers, so the checks whose fixes use it do not apply. */
