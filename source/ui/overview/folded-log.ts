@@ -13,6 +13,9 @@ export type FoldedLine = {
 /** How far back a service's repeats are counted. This bounds the work of a frame. */
 const maxCountedLines = 100;
 
+/** A log seldom changes between two frames, so the folds of its counted lines are kept, by the last of them. */
+const foldsByLastLine = new WeakMap<RecentLine, readonly FoldedLine[]>();
+
 /** A line without a level may be part of a stack trace. */
 const isRoutine = ({ line: { level } }: FoldedLine): boolean => level === 'info' || level === 'debug';
 
@@ -31,8 +34,15 @@ export function readFoldedLines(
 
   function foldAllCounted(container: string): readonly FoldedLine[] {
     const limit = Math.max(maxCountedLines, count);
+    const [last] = read(container, 1);
+    const kept = last && limit === maxCountedLines && foldsByLastLine.get(last);
+    if (kept) return kept;
+
     const lines = read(container, limit);
-    return foldRepeats(lines, lines.length === limit);
+    const folded = foldRepeats(lines, lines.length === limit);
+    // A shorter log may yet get its older lines.
+    if (last && lines.length === maxCountedLines) foldsByLastLine.set(last, folded);
+    return folded;
   }
 
   function foldLog(container: string): readonly FoldedLine[] {
