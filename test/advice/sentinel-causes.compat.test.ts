@@ -72,17 +72,22 @@ type Stack = Awaited<ReturnType<typeof startStack>>;
 
 const correctSettings = ['monitor main one 6379 2', `auth-pass main ${password}`];
 
+let killedAt = 0;
+
 async function stopMaster({ ask, compose }: Stack): Promise<string> {
   await ask('one', 'set', 'order', '7');
   await expect.poll(() => ask('two', 'get', 'order')).toBe('7');
   await compose('kill', 'one');
+  killedAt = Date.now();
 
   const { level, mend } = await waitForCause(project, 'sentinel.name-unresolved');
   expect(level).toBe('down');
+  expect(mend).toContain('down-after-milliseconds');
   return mend;
 }
 
-async function expectRecovery({ ask, compose }: Stack): Promise<void> {
+async function expectRecovery({ ask, compose, tellSentinels }: Stack): Promise<void> {
+  await tellSentinels(`SENTINEL SET main down-after-milliseconds ${Date.now() - killedAt}`);
   await expect.poll(() => ask('two', 'role'), { timeout: 90_000, interval: 2_000 }).toMatch(/^master/);
   await compose('start', 'one');
   await waitForRepair('--project', project);

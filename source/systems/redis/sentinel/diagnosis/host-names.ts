@@ -132,5 +132,9 @@ function adviseOnName(host: string, { snapshot, report, members }: Input): strin
     isIP(address) !== 0 && otherAddress === undefined
       ? `run: echo ${address} ${host} >> /etc/hosts`
       : `add ${host} with its last address to /etc/hosts.`;
-  return `As root on every Sentinel, ${step}\nWait for the failover. Only then start ${node}, and remove that line.`;
+  // A Sentinel in TILT mode notices no failure. It later ignores a replica that had by then been without its master for
+  // ten times down-after-milliseconds (redis.io, "Replica selection and priority").
+  const delay =
+    'So that a replica still qualifies, use SENTINEL SET to raise down-after-milliseconds to the time since the master failed.';
+  return `As root on every Sentinel, ${step}\n${delay}\nWait for the failover. Only then start ${node}, and undo these steps.`;
 }
