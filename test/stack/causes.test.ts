@@ -205,7 +205,7 @@ test('the doctor begins with the root cause, and folds its consequences under it
   const { findings } = evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 0 });
   expect(findings[0]).toMatchObject({
     level: 'bad',
-    subject: 'paws-etcd1-1',
+    subject: 'etcd1',
     how: expect.stringContaining(denied.quote),
   });
 
