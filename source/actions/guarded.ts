@@ -4,10 +4,11 @@
  * does not name. An action that declares no `changes` is not guarded.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { StackError } from '../base/errors.ts';
 import { formatList } from '../base/format.ts';
 import type { WipeCheck } from '../guard/wipe.ts';
-import type { GuardAnswer, Harm, StackChange } from '../model/guard.ts';
+import type { Danger, GuardAnswer, Harm, StackChange } from '../model/guard.ts';
 import { cancelChoice, cancelledMessage, refusedPreview } from '../systems/contract/actions/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../systems/contract/actions/types.ts';
 import { offerSnapshot } from './snapshots/offer.ts';
@@ -92,7 +93,9 @@ function addGuard(action: Action): Action {
       const dangers = [...(answer?.dangers ?? []), ...copies.doubts];
       const refusal = copies.refusal ?? dangers.find(({ harm }) => !allowed.includes(`allow-${harm}`))?.text ?? null;
       if (refusal !== null) throw new StackError('precondition.action-refused', refusal);
-      return action.run({ ...context, choice, acceptedDangers: dangers.map(({ text }) => text) });
+      // Consent covers these very dangers. One that has changed in any detail since, such as in what is lost, is new.
+      const isAccepted = (danger: Danger): boolean => dangers.some((accepted) => isDeepStrictEqual(accepted, danger));
+      return action.run({ ...context, choice, isAccepted });
     },
   };
 }

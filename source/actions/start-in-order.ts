@@ -9,7 +9,7 @@ import type { StackChange } from '../model/guard.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { assignReplicaNames } from '../platform/replicas.ts';
 import { anyOrder, type StartContext, type StartOrder } from '../systems/contract/actions/start-order.ts';
-import type { ActionDependencies, ActionRunContext } from '../systems/contract/actions/types.ts';
+import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import { openStartJournal } from './start-journal.ts';
 
 export type ResumingVerb = 'start' | 'unpause';
@@ -52,12 +52,12 @@ export async function describeResumeToGuard(
  * cannot become healthy without its peers. `leaders` are known to have every write, should the order ask. @throws StackError
  */
 export async function startInOrder(
-  context: StartContext & Pick<ActionRunContext, 'acceptedDangers'>,
+  context: StartContext,
   verb: ResumingVerb,
   names: readonly string[],
   leaders?: readonly string[],
 ): Promise<void> {
-  const { dependencies, log, signal, acceptedDangers = [] } = context;
+  const { dependencies, log, signal, isAccepted } = context;
   await assertNoUnfinishedRestore(dependencies.env, dependencies.project, dependencies.platform.address);
   const proven = await orderContainers(dependencies, names);
   const leader = leaders?.find((name) => proven.candidates.includes(name));
@@ -65,7 +65,7 @@ export async function startInOrder(
     leader === undefined ? proven : await orderContainers(dependencies, names, leader);
   // The order has been read again since the guard judged it, so it may have a new danger. For example, a failed read
   // yields a danger and no stages, and going on would start all members at once.
-  const refused = dangers.find(({ text }) => !acceptedDangers.includes(text));
+  const refused = dangers.find((danger) => !isAccepted?.(danger));
   if (refused !== undefined) throw new StackError('precondition.action-refused', refused.text);
 
   const { saveBeforeLoad, saveBeforeStart, toTaskContext } = await import('./snapshots/before-start.ts');

@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { orderContainers, startInOrder } from '../../source/actions/start-in-order.ts';
 import { StackError } from '../../source/base/errors.ts';
+import type { Danger } from '../../source/model/guard.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { containerWith } from '../platform/containers.ts';
 import { fakeActionDependencies } from './fake-dependencies.ts';
@@ -34,7 +36,7 @@ test('nothing starts if the order cannot be read when the action runs', async ()
 test('the members start together if the user has accepted that danger', async () => {
   const { dependencies, calls, runContext } = setUp();
   const { dangers } = await orderContainers(dependencies, names);
-  const acceptedDangers = dangers.map(({ text }) => text);
-  await startInOrder(runContext([], { dependencies, acceptedDangers }), 'start', names);
+  const isAccepted = (danger: Danger) => dangers.some((accepted) => isDeepStrictEqual(accepted, danger));
+  await startInOrder(runContext([], { dependencies, isAccepted }), 'start', names);
   expect(calls).toEqual(['start etcd1', 'start etcd2', 'start etcd3']);
 });

@@ -92,13 +92,13 @@ export async function listStackChanges(context: ActionContext, request: Request)
 }
 
 export function toExecution(running: ActionRunContext): Execution {
-  const { dependencies, targets, acceptedDangers = [] } = running;
+  const { dependencies, targets, isAccepted = () => false } = running;
   return {
     progress: createActionProgress(running),
     openDependencies: async () => ({ dependencies, close: () => {} }),
     // There is nothing to undo. The journal's entry tells other processes who has the lock.
     lock: () => dependencies.journalUndo(`change of ${formatList(targets.map(({ name }) => name))}`, []),
-    isAccepted: ({ text }) => acceptedDangers.includes(text),
+    isAccepted,
   };
 }
 

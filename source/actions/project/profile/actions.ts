@@ -106,7 +106,7 @@ function createProfileAction(
       return toPreview({ ...plan, memory }, label);
     },
     async run(running) {
-      const { dependencies, log, signal, showOutput = () => {}, acceptedDangers = [] } = running;
+      const { dependencies, log, signal, showOutput = () => {}, isAccepted } = running;
       const { result, ...change } = await plans.get(running, null);
       await runProfileChange({
         ...change,
@@ -115,7 +115,7 @@ function createProfileAction(
         signal,
         onDetail: showOutput,
         onStep: ({ text }) => log(text),
-        isAccepted: ({ text }) => acceptedDangers.includes(text),
+        isAccepted,
       });
       return result;
     },

@@ -39,10 +39,7 @@ export type StoredMember = {
   findAccess(): Promise<MemberAccess | null>;
 };
 
-export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal'> & {
-  /** Whether the user has accepted a harm that shows only during the start. By default, none is. */
-  readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
-};
+export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal' | 'isAccepted'>;
 
 /** `saveData` keeps what the containers have now as an automatic snapshot. */
 export type TaskContext = StartContext & { saveData(containers: readonly string[]): Promise<void> };

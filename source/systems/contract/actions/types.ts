@@ -1,7 +1,7 @@
 import type { RunSubprocess } from '../../../base/process/run.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import type { StackChange } from '../../../model/guard.ts';
+import type { Danger, StackChange } from '../../../model/guard.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ComposeProject } from '../../../platform/compose/compose.ts';
 import type { ProjectEngine } from '../../../platform/compose/project/config.ts';
@@ -98,8 +98,8 @@ export type ActionContext = {
 
 export type ActionRunContext = ActionContext & {
   readonly choice: string;
-  /** The guard's dangers that this choice has accepted. */
-  readonly acceptedDangers?: readonly string[];
+  /** Whether the user has accepted a danger. By default, none is. */
+  readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly log: (text: string) => void;
   /** Shows a line of a program's output, such as a build's. Only the last few stay, and none reaches the timeline. */
