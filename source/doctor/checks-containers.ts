@@ -124,7 +124,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     id: 'containers.drift',
     what: 'containers match the compose file',
     why: 'The next `up` will recreate every container whose configuration has changed, possibly when you do not expect it.',
-    fix: `${driftAdvice}\npaws-top up`,
+    shippedStackFix: (upCommand) => `${driftAdvice}\n${upCommand}`,
     customStackFix: driftAdvice,
     source: 'docs.docker.com/reference/cli/docker/compose (--dry-run); docker/compose pkg/compose/hash.go',
     find: findConfigDrift,
@@ -133,7 +133,7 @@ export const containerChecks: readonly DoctorCheck[] = [
     id: 'containers.stale-images',
     what: 'containers run the current version of their image',
     why: 'Changes and fixes in an image take effect only when its containers are recreated.',
-    fix: 'paws-top up',
+    shippedStackFix: (upCommand) => upCommand,
     customStackFix: 'Recreate the containers from their Compose files. That discards whatever is not on a volume.',
     source: 'docs.docker.com/reference/cli/docker/compose/up',
     find: ({ engine, compose }) =>

@@ -140,7 +140,7 @@ export const machineChecks: readonly DoctorCheck[] = [
     id: 'machine.address-rules',
     what: 'no NAT rules remain from removed networks',
     why: 'With stale NAT rules, connections appear to come from the gateway, so clients cannot be identified and address-based access rules fail.',
-    fix: 'paws-top up',
+    shippedStackFix: (upCommand) => upCommand,
     customStackFix: 'The rules go when the machine restarts. To list them, run `iptables -t nat -S`.',
     source:
       'observed with Docker 20.10: after a restart, the engine leaves these rules behind when it removes the network',

@@ -8,6 +8,7 @@
 
 import type { ProbedMember } from '../model/by-system.ts';
 import { conditionOf, describeCode, type Finding, fixOf, idOf, kindOf } from '../model/finding.ts';
+import { findUpCommand } from '../model/presence.ts';
 import { findExplanation, isLoggedAbout, listContext, textWithEvidence } from '../stack/causes/explanations.ts';
 import { groupByCause } from '../stack/causes/groups.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
@@ -165,8 +166,9 @@ function toCheckEntry({ check, finding, reasons }: Result, facts: DoctorFacts): 
   // For a stopped member, prefer the verdict's fix, which knows whether starting it is safe and useful.
   const stopped = reasons.find((reason) => kindOf(reason) === 'stopped' && reason.fix !== undefined);
   const evidence = [finding, ...reasons].flatMap((other) => other.evidence ?? []);
-  const defaultFix = (isCustomStack(facts) ? check.customStackFix : undefined) ?? check.fix ?? fixOf(finding);
-  const { fix = defaultFix, risk } = stopped ?? finding;
+  const upCommand = (facts.stackState && findUpCommand(facts.stackState.snapshot)) ?? 'paws-top up';
+  const stackFix = isCustomStack(facts) ? check.customStackFix : check.shippedStackFix?.(upCommand);
+  const { fix = stackFix ?? check.fix ?? fixOf(finding), risk } = stopped ?? finding;
 
   return {
     check: id,

@@ -8,7 +8,6 @@ import { createObstacle, createReason } from '../../source/model/member-reasons.
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { mergeDiscovery } from '../../source/monitor/merge-discovery.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
-import { fillPlaceholders } from '../../source/systems/advice/setting-places.ts';
 import { createFinding } from '../../source/systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../../source/systems/contract/diagnosis/doctor-facts.ts';
 import { adviseOnLogicalSlots } from '../../source/systems/patroni/diagnosis/replication.ts';
@@ -184,23 +183,6 @@ test('the summary counts what is printed as a finding, and what as an effect', (
   expect(output).toContain(`2 findings with ${effects.length} effect`);
 });
 
-test.each([
-  ['SENTINEL SET NAME quorum 2', 'SENTINEL SET paws-redis-master quorum 2'],
-  ['patronictl restart CLUSTER --pending', 'patronictl restart paws --pending'],
-  ['CLUSTER MEET, or etcdctl member add NAME', 'CLUSTER MEET, or etcdctl member add NAME'],
-])('the fix "%s" gets the names that are known', (fix, mend) => {
-  const snapshot = withEvidence([], createObstacle('redis', 'redis2', 'cannot lead', fix));
-  expect(diagnose(snapshot).findings).toMatchObject([{ mend }]);
-});
-
-test('a placeholder stays if it could stand for several names', () => {
-  const fix = 'SENTINEL MASTER NAME';
-  const addMaster = h.withMemberStatus('sentinel', 'sentinel1', ({ masters }) => ({
-    masters: masters.flatMap((master) => [master, { ...master, name: 'other' }]),
-  }));
-  expect(fillPlaceholders(fix, undefined, addMaster(h.healthySnapshot()))).toBe(fix);
-});
-
 const listChecks = (facts: DoctorFacts) =>
   evaluateChecks(facts, doctorChecks, { at: 0, tookMs: 0 }).findings.map(({ check }) => check);
 
@@ -267,20 +249,20 @@ test.each([
   expect(assessSnapshot(snapshot).verdict.reasons).toContainEqual(expect.objectContaining({ member, fix }));
 });
 
-test.each([
-  ['paws-top up .', ownProject, 'paws-top up . --vars-file ci.env'],
-  ['paws-top up', includedStack, 'paws-top up proxy --project second'],
-])('"%s" in a general fix selects the watched project, once', (general, fields, command) => {
-  for (const fix of [general, command])
-    expect(fillPlaceholders(fix, undefined, h.healthySnapshot(fields))).toBe(command);
+test("the fix for an outdated image keeps the included stack's name and profile", () => {
+  const engine = healthyMachine.engine && { ...healthyMachine.engine, staleImages: [{ image: 'a', why: 'it is old' }] };
+  const { findings } = diagnose(h.healthySnapshot(includedStack), { engine });
+  expect(findings).toMatchObject([{ mend: 'paws-top up proxy --project second' }]);
 });
 
-test('the replica to reload is named if there is no choice', () => {
-  const fix = 'patronictl reload CLUSTER MEMBER';
-  const three = h.healthySnapshot();
-  const two = { ...three, patroni: three.patroni?.slice(0, 2) ?? null };
-  expect(fillPlaceholders(fix, undefined, three)).toBe('patronictl reload paws MEMBER');
-  expect(fillPlaceholders(fix, undefined, two)).toBe('patronictl reload paws patroni1');
+test.each([
+  [3, 'patronictl reload paws MEMBER'],
+  [2, 'patronictl reload paws patroni1'],
+])('of %i members, the replica to reload is named if there is no choice', (count, command) => {
+  const tag = (name: string) => h.withMemberStatus('patroni', name, () => ({ tags: { nofailover: true } }));
+  const tagged = h.withChanges(h.healthySnapshot(), tag('patroni1'), tag('patroni3'));
+  const { reasons } = assessSnapshot({ ...tagged, patroni: tagged.patroni?.slice(0, count) ?? null }).verdict;
+  expect(reasons).toContainEqual(expect.objectContaining({ fix: expect.stringContaining(command) }));
 });
 
 test.each([

@@ -1,14 +1,23 @@
 import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/model/snapshot.ts';
+import { assessSnapshot } from '../../source/stack/assess.ts';
 import { locateSettingsInFix } from '../../source/stack/setting-advice.ts';
 import type { MemberConfig } from '../../source/systems/find/discovery-types.ts';
+import { adviseIfLocal } from '../../source/systems/patroni/setting-places.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { healthySnapshot, patroniSettings, withMemberStatus } from '../helpers/snapshots.ts';
+import { primary, snapshotOf } from '../systems/postgres/servers.ts';
 
-function advise(system: 'patroni' | 'postgres' | 'redis', config: Partial<MemberConfig>, fix: string): string {
+type SystemName = 'patroni' | 'postgres' | 'redis';
+
+function configure(system: SystemName, config: Partial<MemberConfig>): Snapshot {
   const localSettings = systems[system].discovery.localSettings?.({ args: [], env: {}, file: null, ...config });
   const healthy = healthySnapshot();
-  const snapshot: Snapshot = { ...healthy, [system]: [{ ...healthy.patroni?.[0], name: 'db', localSettings }] };
+  return { ...healthy, [system]: [{ ...healthy.patroni?.[0], name: 'db', localSettings }] };
+}
+
+function advise(system: SystemName, config: Partial<MemberConfig>, fix: string): string {
+  const snapshot = configure(system, config);
   const subject = { system, member: 'db' };
   const located = locateSettingsInFix(fix, subject, snapshot);
   expect(locateSettingsInFix(located, subject, snapshot)).toBe(located);
@@ -23,9 +32,10 @@ const local = {
 };
 
 test("Patroni's local file replaces edit-config, except where Patroni ignores the file", () => {
-  expect(advise('patroni', local, 'patronictl edit-config --pg synchronous_commit=on')).toMatch(
-    /^Set synchronous_commit to on in \/etc\/db.yml/,
-  );
+  const fix = adviseIfLocal('synchronous_commit', 'on', configure('patroni', local), 'db') ?? '';
+  expect(fix).toMatch(/^Set synchronous_commit to on in \/etc\/db.yml.* patronictl reload paws\./);
+  expect(advise('patroni', local, fix)).toBe(fix);
+  expect(adviseIfLocal('synchronous_commit', 'on', configure('patroni', {}), 'db')).toBeUndefined();
   const raise = 'patronictl edit-config --pg max_connections=200';
   expect(advise('patroni', local, raise)).toBe(raise);
 });
@@ -42,8 +52,17 @@ test('pg_hba is changed with edit-config only if it is there, because a new list
 });
 
 test.each(['-c max_connections=9', '--max-connections=9', '-N 9'])('%s replaces ALTER SYSTEM', (options) => {
-  const fix = advise('postgres', { args: options.split(' ') }, 'ALTER SYSTEM SET max_connections = 200');
-  expect(fix).toMatch(/^Set max_connections to 200 in the command of db/);
+  const localSettings = systems.postgres.discovery.localSettings?.({ args: options.split(' '), env: {}, file: null });
+  const snapshot = snapshotOf(primary('db', { connections: 9, maxConnections: 9, held: { full: true } }));
+  const findFix = (changes: object) => {
+    const postgres = snapshot.postgres?.map((member) => ({ ...member, ...changes })) ?? null;
+    return assessSnapshot({ ...snapshot, postgres }).verdict.reasons[0]?.fix;
+  };
+  expect(findFix({})).toContain('ALTER SYSTEM SET max_connections');
+
+  const fix = findFix({ localSettings });
+  expect(fix).toContain('Change max_connections in the command of db');
+  expect(fix).not.toContain('ALTER SYSTEM');
 });
 
 test('only whole names of settings count, and never a password', () => {

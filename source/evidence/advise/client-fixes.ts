@@ -8,6 +8,7 @@ import type { Link } from '../../model/link.ts';
 import { type Citation, formatQuote } from '../../model/quotes.ts';
 import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { upCommandOf } from '../../stack/project-rules.ts';
 import { classifyError } from '../../systems/advice/client-errors/classify.ts';
 import { findLogin } from '../../systems/advice/client-errors/login.ts';
 import { describeSentinel, listServingSystems } from '../../systems/advice/client-errors/servers.ts';
@@ -94,6 +95,7 @@ export function findFix(error: ErrorRow, context: ClientContext): string | null 
     member: member ?? describeUnknownServer(links),
     sentinel: describeSentinel(member, links, context.snapshot),
     service: member,
+    upCommand: upCommandOf(context.snapshot),
     isJob: context.snapshot.containers.some((row) => formatContainerLabel(row) === error.client && mayBeJob(row)),
     client: error.client ?? error.outcome?.client ?? 'the client',
   };

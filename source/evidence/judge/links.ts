@@ -10,10 +10,11 @@ import { createReason } from '../../model/member-reasons.ts';
 import { classifyError } from '../../systems/advice/client-errors/classify.ts';
 import type { JudgedLink } from '../links/applications.ts';
 
-const recreateText = 'Apply a change to the Compose file with: paws-top up .';
-
-/** A problem lowers the verdict only while its client fails. Otherwise it is a note, unless the client evidently works. */
-export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): readonly Finding[] {
+/**
+ * A problem lowers the verdict only while its client fails. Otherwise it is a note, unless the client evidently works.
+ * `upCommand` is null unless the clients come from a Compose file.
+ */
+export function linkReasons(judged: readonly JudgedLink[], upCommand: string | null): readonly Finding[] {
   const works = ({ client, system }: Link): boolean =>
     judged.some(({ link }) => link.client === client && link.system === system && link.state === 'connected');
 
@@ -25,7 +26,7 @@ export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): 
     const text = `${client} cannot use ${member ?? address}: ${problem.text}`;
     // The mistake is in a variable of the Compose file, so the fix also says how to apply the edit.
     const isInDefinition =
-      isCompose &&
+      upCommand !== null &&
       !problem.isInProxy &&
       link.variable !== null &&
       ['url', 'name', 'network', 'port', 'writes'].includes(problem.step);
@@ -34,7 +35,7 @@ export function linkReasons(judged: readonly JudgedLink[], isCompose: boolean): 
       'degraded',
       client,
       text,
-      isInDefinition ? `${problem.fix}\n${recreateText}` : problem.fix,
+      isInDefinition ? `${problem.fix}\nApply a change to the Compose file with: ${upCommand}` : problem.fix,
     );
     // The error is not quoted for a malformed URL, because a driver that misreads it shows a part of the password as
     // the host.

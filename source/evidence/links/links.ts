@@ -9,6 +9,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
 import { accessForPeer, isOwnTunnel, listLocalAddresses } from '../../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../../monitor/clients/programs.ts';
+import { upCommandOf } from '../../stack/project-rules.ts';
 import type { LinkCheck } from '../../systems/contract/diagnosis/links.ts';
 import { forgetRejections } from '../../systems/find/login-backoff.ts';
 import { findIdleTimeouts } from '../judge/idle-timeouts.ts';
@@ -62,7 +63,7 @@ export class LinkInspection {
 
     const isCompose = stack.clients.some(({ origin }) => origin.folder !== undefined);
     const reasons = [
-      ...linkReasons(judged, isCompose),
+      ...linkReasons(judged, isCompose ? upCommandOf(context.snapshot) : null),
       ...namesakes,
       ...findIdleTimeouts(clients, await errors, stack),
     ];

@@ -13,6 +13,7 @@ import { patroniRiskyFixes } from '../advice/risky-fixes/patroni.ts';
 import { parseSyncStandbyNames } from '../postgres/index.ts';
 import { isCutOffFromDcs, type PatroniNode, reportsPrimary } from './leader.ts';
 import { isStreaming, isSyncRole } from './rows.ts';
+import { scopeOf } from './setting-places.ts';
 import type { PatroniClusterView, PatroniReport, PatroniRow } from './types.ts';
 
 type FailoverRules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
@@ -75,17 +76,21 @@ export function promotionReasons(
 ): readonly Finding[] {
   // The check that all replicas are tagged runs only while the leader answers.
   const replicas = leader?.presence === 'current' ? members.filter(({ name }) => name !== leader.name) : [];
-  return [...taggedReplicaReasons(replicas), ...replicaPromotionReasons(nodes, members, leader, isDcsLost)];
+  return [...taggedReplicaReasons(replicas, nodes), ...replicaPromotionReasons(nodes, members, leader, isDcsLost)];
 }
 
 /** Reports a cluster whose replicas are all tagged nofailover. */
-function taggedReplicaReasons(replicas: readonly Pick<PatroniRow, 'name' | 'tags'>[]): readonly Finding[] {
+function taggedReplicaReasons(
+  replicas: readonly Pick<PatroniRow, 'name' | 'tags'>[],
+  nodes: readonly PatroniNode[],
+): readonly Finding[] {
   const exclusions = replicas.map((row) => ({
     name: row.name,
     setting: hasNofailoverTag(row) ? 'nofailover is set' : null,
   }));
-  const fix =
-    'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.';
+  const [only, ...others] = nodes.filter(({ status }) => status?.role === 'replica');
+  const command = shell`patronictl reload ${scopeOf(nodes)} ${(others.length === 0 && only?.status?.name) || 'MEMBER'}`;
+  const fix = `Remove the nofailover tag from the configuration of a replica and reload it: ${command}.`;
   return noCandidateReasons('patroni', exclusions, fix);
 }
 

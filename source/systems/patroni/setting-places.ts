@@ -4,12 +4,12 @@
  */
 
 import { recordOrEmpty } from '../../base/fields.ts';
-import { formatList } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import type { LocalSettings } from '../../base/topology.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { SettingPlace } from '../advice/setting-places.ts';
 import type { MemberConfig } from '../find/discovery-types.ts';
-import { alterSystem } from '../postgres/index.ts';
 
 /** Parameters that can be set only in the dynamic configuration (postgresql/config.py, CMDLINE_OPTIONS). */
 const dynamicOnly = `max_connections max_locks_per_transaction max_worker_processes max_prepared_transactions wal_level
@@ -18,8 +18,6 @@ const dynamicOnly = `max_connections max_locks_per_transaction max_worker_proces
 );
 /** The keys of the `postgresql` section, besides its `parameters`, that a local configuration may override. */
 const sectionKeys = ['pg_hba', 'use_pg_rewind', 'use_slots'];
-/** Matches advice such as `run patronictl edit-config --pg work_mem=4MB`, which a local setting would override. */
-const editConfig = /(?:[Rr]un:? )?patronictl edit-config (?:--pg |--set postgresql\.)(\w+)=([\w…]+)/g;
 
 /** Returns the names of the settings that a member's local configuration sets, and the file or variable that holds it. */
 export function listLocalSettings({ args, env, file }: MemberConfig): LocalSettings {
@@ -46,13 +44,20 @@ export function locatePatroniSettings({ patroni }: Snapshot, member: string | un
   return [
     ...[...localNames].map((name) => locateLocalSetting(name, members)),
     ...(localNames.has('pg_hba') ? [] : [locateHbaRules(members)]),
-    ...dynamicOnly.map((name) => ({
-      name,
-      where: 'with patronictl edit-config',
-      hint,
-      overriddenCommand: alterSystem,
-    })),
+    ...dynamicOnly.map((name) => ({ name, where: 'with patronictl edit-config', hint })),
   ];
+}
+
+/** Returns the name by which patronictl knows the members' cluster, or a placeholder unless there is exactly one. */
+export function scopeOf(members: readonly Pick<Members[number], 'reading'>[]): string {
+  const [scope = 'CLUSTER', ...others] = new Set(members.flatMap(({ reading }) => reading.value?.scope || []));
+  return others.length === 0 ? scope : 'CLUSTER';
+}
+
+/** Returns the fix for a setting that a local configuration sets, so that edit-config would have no effect. */
+export function adviseIfLocal(name: string, value: string, snapshot: Snapshot, member?: string): string | undefined {
+  const place = locatePatroniSettings(snapshot, member).find((candidate) => candidate.name === name);
+  return place && sanitizeLine(`Set ${name} to ${value} ${place.where}. ${place.hint}`);
 }
 
 function locateLocalSetting(name: string, members: Members): SettingPlace {
@@ -60,8 +65,8 @@ function locateLocalSetting(name: string, members: Members): SettingPlace {
   const files = [...Map.groupBy(owners, ({ localSettings }) => localSettings?.source)].map(
     ([source, group]) => `${source} on ${formatList(group.map((owner) => owner.name))}`,
   );
-  const hint = 'Apply it with patronictl reload CLUSTER. If a script writes that file, change the script too.';
-  return { name, where: `in ${formatList(files)}`, hint, overriddenCommand: editConfig };
+  const hint = `Apply it with ${shell`patronictl reload ${scopeOf(members)}`}. If a script writes that file, change the script too.`;
+  return { name, where: `in ${formatList(files)}`, hint };
 }
 
 /** Says where to edit the access rules. Patroni's list overwrites pg_hba.conf (postgresql/config.py, replace_pg_hba). */

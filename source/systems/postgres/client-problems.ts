@@ -41,7 +41,7 @@ export function findPostgresClientProblems(
   server: PostgresProbeResult,
   nonMemberSlots: readonly string[],
   containers: ContainerNames,
-  howToRaiseLimit: string,
+  howToRaiseLimit: string | null,
 ): readonly ClientProblem[] {
   const { held: conditions, slots = [], partlyRestored } = server;
   const problems: ClientProblem[] = [];
@@ -72,7 +72,7 @@ export function findPostgresClientProblems(
 function describeConnectionShortage(
   { held: conditions, connections, maxConnections }: PostgresProbeResult,
   containers: ContainerNames,
-  howToRaiseLimit: string,
+  howToRaiseLimit: string | null,
 ): ServerProblem {
   // `crowded` is set when connections are nearly used up, and `full` as well when none is left.
   const ordinaryRoleLimit = conditions?.crowded?.of;
@@ -94,10 +94,11 @@ function describeConnectionShortage(
       const name = formatClientName(client, containers) || 'a client in its container';
       return `${name} has ${client.connections}`;
     });
+  const how = howToRaiseLimit === null ? '' : ` (${howToRaiseLimit})`;
   return {
     code,
     text: shares.length === 0 ? usage : `${usage}; ${formatList(shares)}`,
-    fix: `Make the clients' pools smaller, or raise max_connections (${howToRaiseLimit}) and restart, on any standbys first`,
+    fix: `Make the clients' pools smaller, or raise max_connections${how} and restart, on any standbys first`,
   };
 }
 

@@ -12,7 +12,6 @@ export {
 } from './client-problems.ts';
 export type { Login } from './inspection/logins.ts';
 export { postgresPrimariesIn, postgresServersIn, postgresSystemNames } from './servers.ts';
-export { alterSystem } from './setting-places.ts';
 export { assessCommits, parseSyncStandbyNames } from './sync-commits.ts';
 export type { ManagerStatus, PostgresManager, PostgresProbeResult, ReplicationSlot } from './types.ts';
 

@@ -46,6 +46,7 @@ import {
   type Problem,
   providerOf,
 } from './rows.ts';
+import { isOnCommandLine } from './setting-places.ts';
 import { assessCommits } from './sync-commits.ts';
 import type { PostgresProbeResult, PostgresReport, PostgresServerStatus } from './types.ts';
 
@@ -211,7 +212,7 @@ function findNodeProblems(
   if (node.presence !== 'current' || node.status === null) return [];
 
   const slots = (node.status.slots ?? []).map(({ name }) => name);
-  const howToRaiseLimit = 'ALTER SYSTEM SET max_connections = …';
+  const howToRaiseLimit = isOnCommandLine('max_connections', node) ? null : 'ALTER SYSTEM SET max_connections = …';
   const clientProblems = findPostgresClientProblems(node.status, slots, clients, howToRaiseLimit);
   const shouldStream = node.status.inRecovery && !isPrimaryLost && !isStreamUnknown(node);
 

@@ -60,9 +60,11 @@ export const redis: System<Redis> = {
   replicationSets: findRedisReplicationSets,
   listLiveLinks: listRedisLinks,
   locateSettings: (snapshot, member) =>
-    locateCommandLineSettings(snapshot.redis ?? [], member, {
-      hint: 'With CONFIG SET, a change lasts only until the next start.',
-    }),
+    locateCommandLineSettings(
+      snapshot.redis ?? [],
+      member,
+      'With CONFIG SET, a change lasts only until the next start.',
+    ),
   assess: (snapshot, { sentinel }) => assessRedis(snapshot, sentinel?.shared ?? null),
   canLose: ({ canLose, provider }) => (provider === undefined ? canLose : null),
   canLoseAtBest: ({ canLoseAtBest }) => canLoseAtBest ?? null,

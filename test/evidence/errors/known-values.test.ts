@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { type ClientContext, findFix } from '../../../source/evidence/advise/client-fixes.ts';
 import type { ErrorRow } from '../../../source/model/errors.ts';
-import { fillPlaceholders } from '../../../source/systems/advice/setting-places.ts';
 import { stateFromSnapshot } from '../../actions/fake-dependencies.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
@@ -51,8 +50,4 @@ test('a Sentinel is not suspected of hiding a data command', () => {
   } as const;
   const fix = advise(error, [{ system: 'sentinel', member: 'sentinel1', variable: 'REDIS_URL', login: null }]);
   expect(fix).toMatch(/^sentinel1 \(in REDIS_URL\) is a Sentinel.* Sentinel client in web, with the master name \w+/);
-});
-
-test("a general fix names the finding's member in paws-top logs", () => {
-  expect(fillPlaceholders('paws-top logs SERVICE.', 'redis2', healthySnapshot())).toBe('paws-top logs redis2.');
 });

@@ -12,6 +12,8 @@ export type FixContext = {
   /** The name by which commands such as `paws-top logs` address the member, if it is known. */
   readonly service?: string | null;
   readonly client: string;
+  /** The command that applies the stack's files. */
+  readonly upCommand?: string;
   /** The client has exited with this error, and may be the migration itself. */
   readonly isJob?: boolean;
   readonly statement?: string | null;

@@ -252,7 +252,8 @@ export const postgresErrors: readonly KnownClientError[] = [
   {
     kind: 'memory',
     pattern: /could not resize shared memory segment/,
-    fix: ({ member }) => `/dev/shm is too small: set shm_size: 1gb for ${member}, and apply that with: paws-top up .`,
+    fix: ({ member, upCommand = 'paws-top up .' }) =>
+      `/dev/shm is too small: set shm_size: 1gb for ${member}, and apply that with: ${upCommand}`,
   },
   {
     kind: 'memory',

@@ -32,6 +32,8 @@ export type DoctorCheck = Check & {
   readonly appliesWithoutEngine?: true;
   /** The fix for stacks other than the shipped one, if their files and commands differ. */
   readonly customStackFix?: string;
+  /** In place of `fix`, for the shipped stack. `upCommand` applies its files, and keeps its name and profile. */
+  readonly shippedStackFix?: (upCommand: string) => string;
   /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
   find?(facts: DoctorFacts): readonly Finding[];
   /** Whether a finding of the check stands for this one of the verdict, which is then not listed by itself. */

@@ -24,7 +24,7 @@ const fixes = {
   hba: plainStreamFixes.hba,
   removedWal: patroniRiskyFixes.reinitialise.advise,
   diverged: patroniRiskyFixes.reinitialise.advise,
-  settings: 'Restart the replica with the action "Restart pending", or with patronictl restart CLUSTER --pending.',
+  settings: 'Restart the replica with the action "Restart pending", or with the flag --pending of patronictl restart.',
 };
 
 export const patroniStreamCauses = streamCauses(fixes);

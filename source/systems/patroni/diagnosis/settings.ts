@@ -1,11 +1,14 @@
 /** The rules about Patroni's settings. */
+
 import { recordOrEmpty } from '../../../base/fields.ts';
 import { formatBytes, formatDuration, formatList } from '../../../base/format.ts';
+import { shell } from '../../../base/quoting.ts';
 import type { Finding } from '../../../model/finding.ts';
 import { createFinding, hasCode } from '../../contract/diagnosis/check.ts';
 import { namesOf, type Rule, type RuleInput } from '../../contract/diagnosis/rule.ts';
 import { loadPostgresRules } from '../../postgres/index.ts';
 import { parsePatroniSettings } from '../probes/settings.ts';
+import { adviseIfLocal, scopeOf } from '../setting-places.ts';
 import type { PatroniSettings } from '../types.ts';
 import { dynamicConfig, patronictlError, pendingChanges, usesRewindByFile } from './facts.ts';
 
@@ -76,7 +79,6 @@ export const settingRules: readonly Rule<'patroni'>[] = [
     id: 'patroni.pending-restart',
     what: 'no setting is waiting for a restart',
     why: 'A setting that is waiting for a restart takes effect unexpectedly at the next failover.',
-    fix: 'Use the action "Restart pending", or run patronictl restart CLUSTER --pending.',
     source: `${docs}/rest_api.html (pending_restart)`,
     find: checkPendingRestart,
   },
@@ -135,11 +137,12 @@ function checkSynchronousCommit(input: Input): readonly Finding[] {
   return input.readEach(postgresFacts, input.members).flatMap(({ name, value: { settings } }) => {
     if (settings.synchronous_commit !== 'off' && settings.synchronous_commit !== 'local') return [];
     const text = `synchronous_commit is ${settings.synchronous_commit}, so synchronous mode does not prevent data loss`;
-    return createFinding('patroni.synchronous-commit', 'bad', name, text, 'show synchronous_commit');
+    const fix = adviseIfLocal('synchronous_commit', 'on', input.snapshot, name);
+    return createFinding('patroni.synchronous-commit', 'bad', name, text, 'show synchronous_commit', fix);
   });
 }
 
-function checkRewind({ members, read, readEach }: Input): readonly Finding[] {
+function checkRewind({ members, snapshot, read, readEach }: Input): readonly Finding[] {
   // In Patroni the member's file takes precedence, but it rarely has this setting.
   const settings = readEach(dynamicConfig, members).map((member) => {
     const shared = recordOrEmpty(member.value.postgresql).use_pg_rewind;
@@ -156,7 +159,9 @@ function checkRewind({ members, read, readEach }: Input): readonly Finding[] {
   const without = namesOf(settings.filter(({ usesRewind }) => usesRewind === false));
   if (without.length === 0) return unable;
   const text = `pg_rewind is not used by ${formatList(without)}`;
-  return [createFinding('patroni.rewind', 'warning', null, text, 'GET /config: postgresql.use_pg_rewind'), ...unable];
+  const how = 'GET /config: postgresql.use_pg_rewind';
+  const fix = adviseIfLocal('use_pg_rewind', 'true', snapshot);
+  return [createFinding('patroni.rewind', 'warning', null, text, how, fix), ...unable];
 }
 
 function checkPendingRestart({ members, read }: Input): readonly Finding[] {
@@ -165,7 +170,10 @@ function checkPendingRestart({ members, read }: Input): readonly Finding[] {
     .map((member) => {
       const changes = read(pendingChanges, member) ?? [];
       const text = changes.length === 0 ? 'a restart is pending' : `a restart is pending: ${formatList(changes)}`;
-      return createFinding('patroni.pending-restart', 'warning', member.name, text, 'GET /patroni: pending_restart');
+      const command = shell`patronictl restart ${scopeOf([member.polled])} --pending`;
+      const fix = `Use the action "Restart pending", or run ${command}.`;
+      const how = 'GET /patroni: pending_restart';
+      return createFinding('patroni.pending-restart', 'warning', member.name, text, how, fix);
     });
 }
 

@@ -11,6 +11,7 @@ import { postgresRiskyFixes } from '../../advice/risky-fixes/postgres.ts';
 import type { MemberFact } from '../../contract/diagnosis/facts.ts';
 import type { Cause, Rule, RuleInput, Subject } from '../../contract/diagnosis/rule.ts';
 import { readPostgresRows } from '../reader.ts';
+import { isOnCommandLine } from '../setting-places.ts';
 
 /** Settings that a standby needs at least as high as its primary (manual, "Hot Standby", "Administrator's Overview"). */
 const settingsQuery = `select name, setting from pg_settings where name in ('max_connections', 'max_locks_per_transaction',
@@ -35,7 +36,7 @@ function explainPause(standby: Subject, input: RuleInput): Cause {
   const lowerThanPrimary = compareWithPrimary(standby, input);
   const line = input.read(lastPause, standby);
   const low = mergeLoggedSetting(lowerThanPrimary ?? [], line ?? '');
-  if (low.length > 0) return describeLowSettings(member, low);
+  if (low.length > 0) return describeLowSettings(standby, low);
 
   const [hint, effect] = resumeHintPattern.exec(line ?? '') ?? [];
   const fix =
@@ -99,15 +100,17 @@ function mergeLoggedSetting(compared: readonly LowSetting[], line: string): read
   return [{ name, value: Number(value), needed }, ...compared.filter((setting) => setting.name !== name)];
 }
 
-function describeLowSettings(member: string, settings: readonly LowSetting[]): Cause {
+function describeLowSettings({ name: member, polled }: Subject, settings: readonly LowSetting[]): Cause {
   const differences = settings.map(
     ({ name, value, needed }) => `${name} is ${value} there, and ${needed} on the primary`,
   );
-  const commands = settings.map(({ name, needed }) => `\`ALTER SYSTEM SET ${name} = ${needed}\``);
+  const steps = settings.map(({ name, needed }) =>
+    isOnCommandLine(name, polled) ? `set ${name} to ${needed}` : `run \`ALTER SYSTEM SET ${name} = ${needed}\``,
+  );
   return {
     code: 'postgres.setting-too-low',
     member,
     text: `${member} cannot replay: ${differences.join('; ')}`,
-    fix: `On ${member}, run ${formatList(commands)}, and then restart it.`,
+    fix: `On ${member}, ${formatList(steps)}, and then restart it.`,
   };
 }

@@ -72,7 +72,7 @@ const renamedCommands = defineRedisFact(
 );
 
 /** Finds a command of the promotion that the Sentinels could not run, because it is renamed or an ACL denies it. */
-function findCommandObstacle(node: Candidate, { read, readEach, membersOf }: Input): Obstacle | null {
+function findCommandObstacle(node: Candidate, { read, readEach, membersOf, clustersOf }: Input): Obstacle | null {
   const renamed = read(renamedCommands, node);
   if (renamed === null) return null;
 
@@ -81,9 +81,10 @@ function findCommandObstacle(node: Candidate, { read, readEach, membersOf }: Inp
     .filter((name) => files.some(({ value }) => !value.renamedCommands.includes(name)))
     .map((name) => name.toUpperCase());
   if (unmapped.length > 0) {
+    const cluster = clustersOf('redis').find(({ members }) => members.some(({ name }) => name === node.name));
     return {
       text: `cannot be promoted: ${formatList(unmapped)} ${unmapped.length > 1 ? 'are' : 'is'} renamed or disabled, and a Sentinel has no rename-command for that`,
-      fix: `Run \`SENTINEL SET NAME rename-command ${quoteForRedis(unmapped[0] ?? '')} NEW_NAME\` on every Sentinel, or use ACLs instead of renaming commands.`,
+      fix: `Run \`SENTINEL SET ${quoteForRedis(cluster?.masterName ?? 'NAME')} rename-command ${quoteForRedis(unmapped[0] ?? '')} NEW_NAME\` on every Sentinel, or use ACLs instead of renaming commands.`,
     };
   }
 

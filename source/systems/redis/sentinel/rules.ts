@@ -2,9 +2,11 @@
  * Judges the Sentinels: which master they name, whether they have the votes for a failover, and what is wrong with
  * them. The end of the file has the timeouts from which other code predicts a failover.
  */
+
 import { formatDuration, formatList, plural, sanitizeLine } from '../../../base/format.ts';
 import { findWorstLevel } from '../../../base/levels.ts';
 import { findMemberByAddress, mostFrequent } from '../../../base/members.ts';
+import { quoteForRedis } from '../../../base/quoting.ts';
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
 import type { ProbedMember } from '../../../model/by-system.ts';
 import type { Finding, FindingCode } from '../../../model/finding.ts';
@@ -276,7 +278,10 @@ function disagreementReasons(current: readonly MasterView[]): readonly Finding[]
   groups.delete(null);
   if (groups.size < 2) return [];
   const descriptions = [...groups].map(([master, views]) => `${withVerb(views.map(nameOf), 'report')} ${master}`);
-  return [degraded('sentinel.leader-disagreement', `Sentinels disagree on the master: ${descriptions.join('; ')}`)];
+  const text = `Sentinels disagree on the master: ${descriptions.join('; ')}`;
+  const name = current.find(({ master }) => master !== null)?.master?.name ?? 'NAME';
+  const fix = `This is normal for a few seconds after a failover; if it lasts, compare \`SENTINEL MASTER ${quoteForRedis(name)}\` on each.`;
+  return [createReason('sentinel.leader-disagreement', 'degraded', null, text, fix)];
 }
 
 /** Reports problems with the master or with the Sentinels themselves, according to the responding Sentinels. */

@@ -1,6 +1,8 @@
 /** The rules about a Sentinel's configuration file and its timeouts. */
+
 import { formatDuration, formatList } from '../../../../base/format.ts';
 import { findMemberByAddress } from '../../../../base/members.ts';
+import { quoteForRedis } from '../../../../base/quoting.ts';
 import type { Finding } from '../../../../model/finding.ts';
 import { isWithinFolder } from '../../../../platform/storage.ts';
 import { createFinding, hasCode } from '../../../contract/diagnosis/check.ts';
@@ -58,7 +60,6 @@ export const configurationRules: readonly Rule<'sentinel'>[] = [
     id: 'sentinel.auth-pass',
     what: 'Sentinels have the password of the master',
     why: 'Without the password, the nodes reject every Sentinel command: the master is marked down, and no replica can be promoted.',
-    fix: 'Run `SENTINEL SET NAME auth-pass …` on every Sentinel, passing the password from a file or stdin.',
     source: `${sentinelDocs} (configuring Sentinel instances with authentication)`,
     find: (input) => listViews(input).flatMap((view) => findMissingAuthPass(view, input)),
   },
@@ -67,14 +68,15 @@ export const configurationRules: readonly Rule<'sentinel'>[] = [
     id: 'sentinel.timings',
     what: 'the Sentinel timeouts are reasonable',
     why: 'A short down-after-milliseconds turns brief stalls into failovers, a long one prolongs downtime, and a short failover-timeout aborts failovers.',
-    fix: 'On every Sentinel, set values such as: SENTINEL SET NAME down-after-milliseconds 5000 failover-timeout 60000.',
     source: `${sentinelDocs} (other Sentinel options); redis src/sentinel.c`,
     find(input) {
       const problems = listViews(input).flatMap((view) => listTimingProblems(view).map((text) => ({ ...view, text })));
       const evidence = 'SENTINEL MASTERS: down-after-milliseconds, failover-timeout';
-      return [...Map.groupBy(problems, ({ text }) => text)].map(([text, views]) =>
-        createFinding('sentinel.timings', 'warning', null, `${text} (${formatList(sentinelsOf(views))})`, evidence),
-      );
+      return [...Map.groupBy(problems, ({ text }) => text)].map(([problem, views]) => {
+        const text = `${problem} (${formatList(sentinelsOf(views))})`;
+        const fix = `On every Sentinel, set values such as: SENTINEL SET ${quoteForRedis(views[0]?.name ?? '')} down-after-milliseconds 5000 failover-timeout 60000.`;
+        return createFinding('sentinel.timings', 'warning', null, text, evidence, fix);
+      });
     },
   },
   {
@@ -121,9 +123,9 @@ function findMissingAuthPass({ sentinel, name, address }: View, { read, membersO
   if (file === null || file.withPassword.includes(name)) return [];
 
   const text = `auth-pass is not set for ${name}, which requires a password`;
-  return [
-    createFinding('sentinel.auth-pass', 'bad', sentinel.name, text, `no "sentinel auth-pass ${name}" in ${file.path}`),
-  ];
+  const evidence = `no "sentinel auth-pass ${name}" in ${file.path}`;
+  const fix = `Run \`SENTINEL SET ${quoteForRedis(name)} auth-pass …\` on every Sentinel, passing the password from a file or stdin.`;
+  return [createFinding('sentinel.auth-pass', 'bad', sentinel.name, text, evidence, fix)];
 }
 
 const shortDownAfterMs = 1_000;

@@ -59,7 +59,6 @@ export const voteRules: readonly Rule<'sentinel'>[] = [
     id: 'sentinel.voters-differ',
     what: 'all Sentinels count the same number of voters',
     why: 'A Sentinel that still counts a removed peer may never get enough votes; one that is missing a peer can fail over without a true majority.',
-    fix: 'Compare `SENTINEL SENTINELS NAME` on each Sentinel. They find each other through the master, so check that each can log in to it.',
     source: `${sentinelDocs} (adding or removing Sentinels); gitlab.com/gitlab-com/gl-infra/observability/team/-/issues/1385`,
     find: (input) => findDifferences(input, 'voters', 'the number of voters'),
   },
@@ -127,6 +126,8 @@ function findDifferences(
     if (new Set(views.map((view) => view[field])).size < 2) return [];
     const text = `${settingName} for ${name} is ${formatList(views.map((view) => `${view[field]} on ${view.sentinel.name}`))}`;
     const code = field === 'voters' ? 'sentinel.voters-differ' : 'sentinel.settings-differ';
-    return createFinding(code, 'warning', null, text, 'SENTINEL MASTERS on each Sentinel');
+    const fix = `Compare \`SENTINEL SENTINELS ${quoteForRedis(name)}\` on each Sentinel. They find each other through the master, so check that each can log in to it.`;
+    const evidence = 'SENTINEL MASTERS on each Sentinel';
+    return createFinding(code, 'warning', null, text, evidence, field === 'voters' ? fix : undefined);
   });
 }
