@@ -107,6 +107,10 @@ export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEven
   isActionAnnouncement(event) &&
   log.some((later) => later.id > event.id && later.ends === event.text && later.at + reportingDelayMs < at);
 
+/** Whether any action was running at the time `at`, which may be long ago. */
+export const wasActionRunning = (log: readonly StackEvent[], at: number): boolean =>
+  log.some((event) => isActionAnnouncement(event) && event.at <= at && !isAnnouncedActionOver(event, log, at));
+
 /**
  * Returns the name (`by`) of the action that is still running on a member at the time `at`, or null. `log` is oldest
  * first.
