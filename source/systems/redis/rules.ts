@@ -345,8 +345,10 @@ function masterDownReason(
 ) {
   const replicas = nodes.filter((other) => other !== node && other.presence !== 'gone');
   const advice = hasEnded(node) && replicas.length > 0 ? advisePromotion(sentinels, replicas, snapshot) : {};
+  // Nobody expects a failover of a single server.
+  const isSingle = nodes.length === 1 && sentinels === null && providerOf(nodes) === undefined;
   const down = (detail: string) =>
-    ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}`, ...advice }) as const;
+    ({ code: 'redis.leader-down', level: 'down', ending: isSingle ? '' : `; ${detail}`, ...advice }) as const;
 
   if (isKnownDown(node)) return down(explainMissingFailover(node, sentinels, nodes, snapshot));
   if (sentinels?.odown) return down('the Sentinels agree that it is down');
