@@ -1,6 +1,7 @@
 /** The bindings with which the help page begins. They fit one screen of 80×24, and each text fits one line at 60 columns. */
 export const dailyKeys: readonly { readonly id: string; readonly help: string }[] = [
   { id: 'pane.next', help: 'Go to the next pane' },
+  { id: 'pane.zoom', help: 'Enlarge the pane, with all its rows' },
   { id: 'list.open', help: 'Show the details of the row' },
   { id: 'list.logs', help: 'Show its logs' },
   { id: 'list.filter', help: 'Filter the rows, or search this list' },

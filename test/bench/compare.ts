@@ -50,7 +50,15 @@ for (const [name, figureOf] of Object.entries(figures)) {
 }
 
 if (values.keys) {
-  const subject = { name: cli, live, keys: { forward: '\x1b[B', back: '\x1b[A' }, quit: '\x03' };
+  const subject: BenchmarkSubject = {
+    name: cli,
+    live,
+    keys: { forward: '\x1b[B', back: '\x1b[A' },
+    quit: '\x03',
+    async prepare(terminal) {
+      terminal.press('2');
+    },
+  };
   const inMenu: BenchmarkSubject = {
     ...subject,
     async prepare(terminal) {

@@ -26,7 +26,15 @@ const screen = {
 /** The screen polls everything at full speed for its first 15 s, which is not a recurring cost. */
 const inUse = { ...screen, repeatedInput: focusIn, prepare: () => pause(15_000) };
 const subjects: readonly BenchmarkSubject[] = [
-  { ...inUse, name: 'tables, in use', keys: { forward: '↓', back: '↑' } },
+  {
+    ...inUse,
+    name: 'tables, in use',
+    keys: { forward: '↓', back: '↑' },
+    prepare(terminal) {
+      terminal.press('2');
+      return inUse.prepare();
+    },
+  },
   {
     ...inUse,
     name: 'topology, in use',

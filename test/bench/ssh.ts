@@ -34,7 +34,7 @@ async function watch(machine: Machine, args: readonly string[]) {
   // ssh creates its control socket as soon as the login succeeds.
   while (machine === workstation && logins().every((login) => before.includes(login))) await sleep(10);
   const connected = now();
-  const firstData = await terminal.waitFor(/etcd1 +running/, 60_000);
+  const firstData = await terminal.waitFor(/─ 13 running/, 60_000);
   const okAt = await terminal.waitFor(/● OK/, 60_000);
   return { terminal, login: connected - begun, data: firstData - connected, ok: okAt - connected };
 }

@@ -3,7 +3,7 @@ import type { LogFinder } from '../../source/logs/types.ts';
 import { fakeLogs } from './screens/fake-logs.ts';
 import { openScreen, viewOf } from './screens/screen.ts';
 
-const line = (number: number) => ({ ago: 1_000 - number, service: 'etcd1', text: `line ${number}.` });
+const line = (number: number) => ({ ago: 1_000 - number, service: 'backend', text: `line ${number}.` });
 const countQueries = (raw: string): number => raw.split('\x1b[5n').length - 1;
 
 async function opened() {

@@ -17,7 +17,7 @@ const events: readonly StackEvent[] = [
 const numbered = (count: number, from = 0) =>
   Array.from({ length: count }, (_, index) => ({
     ago: 60_000 - (from + index) * 10,
-    service: 'etcd1',
+    service: 'backend',
     text: `line ${from + index}.`,
   }));
 
@@ -30,7 +30,7 @@ async function openWithLogs(lines: readonly FakeLine[] = failover, options: Fake
 test("l opens and follows the selected row's log in every pane, and closing it stops the streams", async () => {
   const { logs, screen } = await openWithLogs();
   for (const [pane, services] of [
-    ['', ['etcd1']],
+    ['', ['backend']],
     ['2jj', ['etcd3']],
     ['3j', ['patroni2']],
     ['4jjj', ['sentinel1']],
@@ -191,7 +191,7 @@ test('input that arrives while the first log is loading is queued and keeps its 
   made.resolve(fakeLogs(failover));
   await screen.until(/General/);
   screen.type('?');
-  expect(await screen.until(/Logs ── etcd1 · paused/)).toMatch(/\/leader/);
+  expect(await screen.until(/Logs ── backend · paused/)).toMatch(/\/leader/);
 });
 
 test('a failure to load logs is shown, and the next key press retries', async () => {
@@ -206,7 +206,7 @@ test('a failure to load logs is shown, and the next key press retries', async ()
   screen.type('l');
   expect(await screen.until(/the program has been replaced/)).toMatch(/Containers ──/);
   screen.type('l');
-  expect(await screen.until(/Logs ── etcd1/)).not.toMatch(/replaced/);
+  expect(await screen.until(/Logs ── backend/)).not.toMatch(/replaced/);
 });
 
 test('without logs, their keys do nothing and the help does not mention them', async () => {

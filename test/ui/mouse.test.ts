@@ -129,7 +129,7 @@ for (const [name, state] of Object.entries(states)) {
 test('the wheel moves a selection by one row and text by three lines, and stops at the ends', () => {
   const size = [120, 40] as const;
   const turned = (state: UiState, by: 1 | -1) => reduceWheel(state, by, frame(state, size).layout);
-  expect(pickedIn(frame(turned(initialUiState, 1), size).lines)).toMatch(/^etcd2/);
+  expect(pickedIn(frame(turned({ ...initialUiState, pane: 'etcd' }, 1), size).lines)).toMatch(/^etcd2/);
   expect(turned(over({ kind: 'help', top: 0, filter: '' }), 1).layers).toEqual([{ kind: 'help', top: 3, filter: '' }]);
   expect(turned(over({ kind: 'help', top: 2, filter: '' }), -1).layers).toEqual([{ kind: 'help', top: 0, filter: '' }]);
   expect(turned(over({ kind: 'events', top: 10, filter: '' }), -1).layers).toMatchObject([{ top: 7 }]);

@@ -34,6 +34,7 @@ export type PaneOptions = {
   readonly showStopped: boolean;
   /** The pane fills the screen, and shows its details. */
   readonly isZoomed?: boolean;
+  readonly isFocused?: boolean;
   /** The key of the selected row, which stays visible whatever its state. */
   readonly selected: string | undefined;
   /** The current time in epoch ms, used to compute ages. */
@@ -63,8 +64,8 @@ export type PaneContent = {
   readonly essentialRows?: number;
   readonly level: Level;
   readonly sections: readonly TableSection[];
-  /** Replaces the facts and the sections when not all rows fit. */
-  readonly compact?: () => Pick<PaneContent, 'facts' | 'sections'>;
+  /** Replaces the sections when not all rows fit. */
+  readonly compact?: () => readonly TableSection[];
   readonly emptyMessage: string;
 };
 

@@ -7,7 +7,7 @@ export type Band = readonly { readonly width: number; readonly panes: readonly P
 
 /**
  * The terminal widths from which clusters stand side by side, columns get widths by their weights instead of equal
- * ones, and the containers stand beside the other panes.
+ * ones, and the containers of a stack without clusters stand beside the other panes.
  */
 const minWidth = { clustersInColumns: 76, weightedColumns: 100, twoHalves: 170 };
 
@@ -18,11 +18,10 @@ export function arrangePanes(panes: readonly PaneId[], columns: number, hasClust
   // Each entry is a pair of columns, left and right.
   const twoColumnBands: PaneId[][][] = [];
 
-  if (columns >= minWidth.twoHalves && panes.includes('containers')) {
-    const left = hasClusters ? select('containers', 'timeline') : ['containers'];
-    twoColumnBands.push(hasClusters ? [left, systems] : [left, [...systems, ...select('timeline')]]);
+  if (!hasClusters && columns >= minWidth.twoHalves && panes.includes('containers')) {
+    twoColumnBands.push([['containers'], [...systems, ...select('timeline')]]);
     if (panes.includes('log')) twoColumnBands.push([select('statements'), select('clients')]);
-  } else if (columns >= minWidth.clustersInColumns && hasClusters) {
+  } else if (hasClusters && columns >= minWidth.clustersInColumns) {
     // etcd, Patroni and Redis share one band, and the optional panes another. The last pane of each is on the right.
     const main = select(...systemPanes.filter((pane) => !isOptionalPane(pane)).map(({ id }) => id));
     const optional = systems.filter((id) => !main.includes(id));

@@ -38,8 +38,12 @@ export const containersPane: Pane = {
     const { report } = view;
     const all = listRows(report, options);
     const kept = showStopped ? all : all.filter((row) => !isHidden(row, report) || containerKeyOf(row) === selected);
-    const rows = applyFilter(filter, kept, matchText);
     const rank = (row: Row): number => rankRow(row, report);
+    const own = kept.filter((row) => rank(row) !== ranks.clusterMember || containerKeyOf(row) === selected);
+    const matching = applyFilter(filter, kept, matchText);
+    // Someone who zooms, filters or sorts is looking at the containers. An empty pane would have nothing to select.
+    const listsAll = options.isZoomed || matching !== kept || sort !== undefined || own.length === 0;
+    const rows = listsAll ? matching : own;
 
     const table = (shown: readonly Row[]) =>
       createTableSection({
@@ -51,17 +55,10 @@ export const containersPane: Pane = {
         sort,
       });
 
-    const facts = listFacts(report, all, all.length - kept.length);
-
-    function compact() {
-      const ranked = sort === undefined ? rows.toSorted((a, b) => rank(a) - rank(b)) : rows;
-      const own = ranked.filter((row) => rank(row) !== ranks.clusterMember || containerKeyOf(row) === selected);
-      // Someone who zooms, filters or sorts is looking at the containers. An empty pane would have nothing to select.
-      const wantsAll = options.isZoomed || rows !== kept || sort !== undefined;
-      if (wantsAll || own.length === 0 || own.length === rows.length) return { facts, sections: [table(ranked)] };
-
-      const elsewhere = span(`${rows.length - own.length} in other panes`, 'faint');
-      return { facts: [...facts, elsewhere], sections: [table(own)] };
+    const facts = [...listFacts(report, all, all.length - kept.length)];
+    if (!listsAll && own.length < kept.length) {
+      facts.push(span(`${kept.length - own.length} in other panes`, 'faint'));
+      if (options.isFocused) facts.push(span('z lists all', 'faint'));
     }
 
     const level = all.some(({ isFailing }) => isFailing) ? 'degraded' : 'ok';
@@ -70,7 +67,7 @@ export const containersPane: Pane = {
       facts,
       essentialRows: kept.filter((row) => rank(row) <= ranks.server).length,
       sections: [table(rows)],
-      compact,
+      compact: () => [table(sort === undefined ? rows.toSorted((a, b) => rank(a) - rank(b)) : rows)],
       emptyMessage: all.length > 0 ? 'no container matches' : noContainersText(view, options),
     };
   },
@@ -107,20 +104,24 @@ const matchText = (row: Row): string =>
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
 /**
- * The order of the rows if not all fit. `published` is an application with a published port. A cluster's members are
- * then left to the cluster's own pane.
+ * The order of the rows if not all fit. `published` is an application with a published port. A `clusterMember` has
+ * nothing to say here, and is left to its cluster's pane at any size.
  */
 const ranks = { failing: 0, withErrors: 1, published: 2, application: 3, server: 4, clusterMember: 5, inactive: 6 };
 
-export const isClusterMember = ({ role }: Pick<ContainerRow, 'role'>, report: Report): boolean =>
-  role !== null && role !== 'backend' && (report[role]?.members.length ?? 0) > 1;
+/** Whether a container has a row in the pane of a system with several members. */
+export function isClusterMember({ role, name }: Pick<ContainerRow, 'role' | 'name'>, report: Report): boolean {
+  const members = role === null || role === 'backend' ? [] : (report[role]?.members ?? []);
+  return members.length > 1 && members.some(({ container }) => container === name);
+}
 
 function rankRow(row: Row, report: Report): number {
   if (row.isFailing) return ranks.failing;
+  if (isClusterMember(row, report) && !row.isNotStarted && !row.differsFromFile) return ranks.clusterMember;
   if (row.errorCount > 0) return ranks.withErrors;
   if (row.isNotStarted || isFinishedJob(row)) return ranks.inactive;
   if (row.role === null || row.role === 'backend') return row.ports ? ranks.published : ranks.application;
-  return isClusterMember(row, report) ? ranks.clusterMember : ranks.server;
+  return ranks.server;
 }
 
 /**
@@ -207,7 +208,8 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
   const showsError = row.exitCode !== null || row.isFailing;
   const notes = [
     drawWatchNote(row, now)?.text ?? '',
-    showsError ? sanitizeText(row.error ?? '').replace(/^container /, '') : '',
+    // The state's cell already has the exit code.
+    showsError ? sanitizeText(row.error ?? '').replace(/^(?:container )?(?:exited \(\d+\) ?)?/, '') : '',
     row.errorCount > 0 ? plural(row.errorCount, 'error') : '',
     row.differsFromFile ? 'file changed' : '',
     // The message has no column heading, so the ports need a label.

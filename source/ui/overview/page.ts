@@ -42,10 +42,10 @@ export function buildPage(model: ScreenModel, errors: readonly ListedError[]): P
   for (const pane of shown) {
     const content = view && buildContentOrStandIn(pane, model, view, errors);
     panes.set(pane.id, { pane, content });
-    // The filter is ignored, so that the layout does not jump while the user types.
+    // A filter searches the rows of the zoomed pane. All get room, so that the layout does not jump while the user types.
     const unfiltered =
       view !== null && state.filters[pane.id]
-        ? buildContentOrStandIn(pane, { ...model, state: { ...state, filters: {} } }, view, errors)
+        ? buildContentOrStandIn(pane, { ...model, state: { ...state, filters: {}, zoomed: true } }, view, errors)
         : content;
     const need = measureNeed(pane, unfiltered, view);
     // The second page (clients, statements, errors) has no timeline. There, an empty pane gets a line to say so.
@@ -151,6 +151,7 @@ export function buildPaneContent(
     sort: state.sorts[pane.id],
     showStopped: state.showStopped,
     isZoomed: state.zoomed,
+    isFocused: state.pane === pane.id,
     selected: state.selected[pane.id],
     errors,
     findHost: model.services?.findHost,

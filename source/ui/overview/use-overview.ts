@@ -127,7 +127,7 @@ function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
 /** Uses the pane's compact form, with its most important rows first, if not all rows fit. */
 function fitContent(content: PaneContent | null, lines: number): PaneContent | null {
   if (content?.compact === undefined || countTableLines(content.sections) <= lines) return content;
-  return { ...content, ...content.compact() };
+  return { ...content, sections: content.compact() };
 }
 
 /** Returns the focused pane's row keys, its distinct sortable columns, and the rows that a page key moves by. */

@@ -1,6 +1,7 @@
 import { use } from 'react';
 import { applicableDrills } from '../../drills/plan/choose.ts';
 import { keyBindings } from '../../keys/bindings.ts';
+import { dailyKeys } from '../../keys/daily-keys.ts';
 import { formatBindingKeys } from '../../keys/key-reference.ts';
 import { isLogBinding } from '../../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../../keys/types.ts';
@@ -30,8 +31,8 @@ import { listCommandNames } from './command-names.ts';
 type Command = Readonly<{ id?: string; name: string; description: string; keys?: string; intent: KeyIntent }>;
 
 /**
- * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
- * appear only above a log. Drills, members and actions appear only once something is typed, because there are so many.
+ * Returns the commands that match the typed text, best first, or all if it is empty. Log commands appear only above a
+ * log. Drills, members and actions appear only once something is typed, because there are so many.
  */
 function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): readonly Command[] {
   const { state } = model;
@@ -54,7 +55,7 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
     intent: binding.intent,
   }));
   const projectCommands = listProjectCommands(model);
-  if (typed === '') return [...projectCommands, ...commands];
+  if (typed === '') return [...projectCommands, ...commands.toSorted((a, b) => rankOf(a) - rankOf(b))];
 
   const all: readonly Command[] = [
     ...projectCommands,
@@ -71,6 +72,9 @@ function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): read
   const isNamed = ({ id, name }: Command): boolean => [name, ...listCommandNames(id)].includes(typed.trim());
   return matches.toSorted((a, b) => Number(isNamed(b)) - Number(isNamed(a)));
 }
+
+/** The daily commands come first. */
+const rankOf = (command: Command): number => (dailyKeys.some(({ id }) => id === command.id) ? 0 : 1);
 
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
 const unlisted: ReadonlySet<KeyIntent['ui']> = new Set(['move', 'node-step', 'page', 'palette', 'back', 'quit-now']);

@@ -125,6 +125,8 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
   // One recovery serves both faults, because it waits 30 s for Patroni's restart delay.
   test('a node that is down and then drained is named as the reason, until it is active again', async () => {
     const screen = onManager('');
+    await screen.waitFor(/z lists all/, 60_000);
+    screen.press('z');
     await screen.waitFor(/HOST.*sentinel2 +running +b /s, 60_000);
     const untilNodeIs = (state: string) =>
       a.until(`[ $(docker node inspect --format '{{.Status.State}}' b) = ${state} ]`);

@@ -210,7 +210,7 @@ test('without UTF-8, actions render in ASCII and marks and results are still vis
   const actions = fakeActions();
   actions.setProgress(progress());
   const screen = await openScreen({ env: { LANG: 'C' }, actions });
-  screen.type('1 x');
+  screen.type('2 x');
   await screen.until(/running for/);
   actions.setProgress(done());
   const text = await screen.until(/Done after/);

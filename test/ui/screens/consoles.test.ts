@@ -46,7 +46,7 @@ test('the screen and the terminal modes are restored after each of ten consoles'
   for (let time = 0; time < 10; time += 1) {
     screen.type('e');
     await begun();
-    await screen.until(/shell on etcd1; use exit/);
+    await screen.until(/shell on backend; use exit/);
     await expect.poll(screen.activeModes).toEqual([]);
     end();
     await screen.until((text) => text === before);
@@ -58,7 +58,7 @@ test('E opens a client on the cluster leader from the containers pane, and on th
   const { consoles, requests, begun, end } = fakeConsoles();
   const screen = await openScreen({ actions: fakeActions(), consoles });
   // Marks are ignored here; they apply only to actions on several targets.
-  for (const keys of [' E', '3E', '4jE']) {
+  for (const keys of ['zg E', '3E', '4jE']) {
     screen.type(keys);
     await begun();
     end();

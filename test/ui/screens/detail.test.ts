@@ -129,7 +129,7 @@ test('a metric has the same value in its graph, the detail list and its pane', a
     screen
       .text()
       .split('\n')
-      .find((line) => line.includes('etcd1 ')) ?? '',
+      .find((line) => line.includes('backend ')) ?? '',
   )?.[1];
   screen.type('\r');
   const detail = await screen.until(/Resource usage/);

@@ -17,13 +17,14 @@ test('a filter matches case-insensitively; Esc stops typing and a second Esc cle
   screen.type('\x1b');
   await screen.until((shown) => !shown.includes('▏') && shown.includes('filter ETCD'));
   screen.type('\x1b');
-  await screen.until(/│ redis1 +running/);
+  await screen.until(/│ backend +running/);
 });
 
 test('a filter may be a regular expression', async () => {
   const screen = await openScreen();
   screen.type('/^(etcd|redis)1');
-  const text = await screen.until((shown) => !/│ etcd2 +running/.test(shown));
+  const text = await screen.until(/filter \^\(etcd\|redis\)1/);
+  expect(text).not.toMatch(/│ etcd2 +running/);
   expect(text).toMatch(/│ redis1 +running/);
 });
 
@@ -57,7 +58,7 @@ test('a paused screen shows its age and catches up when resumed', async () => {
   screen.show(viewOf(at(withChanges(healthySnapshot(), stopped('redis3')), 5000)));
   const held = await screen.until(/PAUSED {2}5 s/);
   expect(held).toMatch(/● OK/);
-  expect(held).toMatch(/redis3 +running/);
+  expect(held).toMatch(/redis3 +replica +up/);
   expect(held).toMatch(/p resume/);
   screen.type('p');
   const text = await screen.until(/redis3 +exited 137/);

@@ -7,6 +7,7 @@ import {
   now,
   paused,
   silent,
+  starting,
   stopped,
   withChanges,
   withContainerFields,
@@ -49,17 +50,27 @@ test.each([60, 80, 120])('at %i columns the header names the project and its pro
   expect(screen.text().split('\n')[0]).toMatch(/DEGRADED +paws · full .*redis (can lose )?1/);
 });
 
-test('at 80×24, each container has one row and nothing scrolls, but a filter and the zoom list the members', async () => {
-  const screen = await openScreen({ size: [80, 24] });
+test.each([
+  [80, 24],
+  [120, 40],
+  [200, 60],
+])('at %i×%i, each container has one row, but the zoom and a filter list the members', async (columns, rows) => {
+  const screen = await openScreen({ size: [columns, rows] });
   const countRows = (text: string, name: string | null) => text.match(new RegExp(`(^|│) ${name} `, 'gm'))?.length;
   for (const { service } of healthySnapshot().containers)
     expect(countRows(screen.text(), service), `${service}`).toBe(1);
-  expect(screen.text()).toMatch(/Containers ── 13 running · 12 in other panes ─+\n/);
+  expect(screen.text()).toMatch(/Containers ── 13 running · 12 in other panes · z lists all ─+╮?\n/);
 
   screen.type('z');
   await screen.until(/sentinel3 +running/);
-  screen.type('z/redis2');
-  await screen.until(/redis2 +running.*2 etcd/s);
+  screen.type('z/redis');
+  await screen.until(/redis1 +running.*redis3 +running.*2 etcd/s);
+});
+
+test('a member whose container differs from its file is listed with the containers, and one that starts is not', async () => {
+  const changed = withContainerFields('etcd1', { differsFromFile: true });
+  const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), changed, starting('redis2'))) });
+  expect(screen.text()).toMatch(/11 in other panes.*etcd1 +running [^\n]*file changed.*redis2 +– +starting/s);
 });
 
 test('indexes, epochs and round trips are only in the zoomed pane', async () => {
@@ -180,6 +191,8 @@ test('non-member containers that exited cleanly are hidden until a is pressed, b
 
 test('the selection follows a container that moves or exits, and goes to a neighbouring row when it is removed', async () => {
   const screen = await openScreen({ actions: fakeActions() });
+  screen.type('zg');
+  await screen.until(/sentinel3 +running/);
   const snapshot = healthySnapshot();
   const [first, ...others] = snapshot.containers;
   if (first === undefined) throw new Error('no containers');
@@ -226,6 +239,8 @@ test('when not all containers fit, unhealthy ones come first unless the user has
   small.type('s\rg');
   await small.until((text) => order(text)[0] === 'backend');
   const large = await openScreen({ view });
+  large.type('z');
+  await large.until(/etcd1 +running/);
   expect(order(large.text()).slice(0, 3)).toEqual(['etcd1', 'etcd2', 'etcd3']);
 });
 
@@ -249,10 +264,8 @@ test("a paused container's last metrics are never shown as current", async () =>
     row.state === 'paused' ? { ...row, usage: { ...row.usage, status: 'absent' as const } } : row,
   );
   const screen = await openScreen({ size: [200, 60], view: viewOf({ ...snapshot, containers }) });
-  const rows = screen
-    .text()
-    .split('\n')
-    .filter((line) => /^│ patroni3/.test(line));
+  const [containersPane = ''] = screen.text().split('╰');
+  const rows = containersPane.split('\n').filter((line) => /^│ patroni3/.test(line));
   expect(rows).toHaveLength(1);
   expect(rows[0]).toMatch(/patroni3 +paused/);
   // The container's memory, network and CPU values from before the pause.
@@ -321,7 +334,7 @@ test('an engine that has never answered is shown with its connection error', asy
 test('the screen is fully redrawn when the terminal shrinks', async () => {
   const screen = await openScreen();
   await screen.resize(80, 24);
-  const text = await screen.until((shown) => /in other panes ─+\n/.test(shown));
+  const text = await screen.until((shown) => /z lists all ─+\n/.test(shown));
   expect(text.split('\n')).toHaveLength(24);
   expect(text).toMatch(/q quit$/);
 });

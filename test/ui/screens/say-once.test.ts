@@ -134,10 +134,11 @@ describe('the overview of a stack with proxies', () => {
     await expect(`${screen.text()}\n`).toMatchFileSnapshot(`proxies-${columns}x${rows}.txt`);
   });
 
-  test('puts the proxies side by side, and hides no container', async () => {
+  test('puts the proxies side by side, and accounts for every container', async () => {
     const screen = await openScreen({ view: viewOf(snapshot) });
     expect(screen.text()).toMatch(/6 HAProxy.*7 PgBouncer/);
-    expect(count(screen.text(), / running +healthy /)).toBe(15);
+    expect(count(screen.text(), / running +healthy /)).toBe(3);
+    expect(screen.text()).toContain('15 running · 12 in other panes');
   });
 });
 

@@ -94,7 +94,7 @@ test('the consoles of the other systems show their initial output, and connectio
   };
   await open('2E', /etcdctl on etcd1[\s\S]*IS LEADER[\s\S]*PEER ADDRS[\s\S]*\$$/, '^D');
   await open('4E', /redis-cli on redis1[\s\S]*6379>$/, '^D');
-  await open('1jjjjE', /Cluster: paws[\s\S]*Leader[\s\S]*\$$/, '^D');
+  await open('1zjjjjE', /Cluster: paws[\s\S]*Leader[\s\S]*\$$/, '^D');
   terminal.press('o');
   await terminal.waitFor(/postgresql:\/\/paws:…@127\.0\.0\.1:\d+,127\.0\.0\.1:\d+,/);
   terminal.press('Enter');

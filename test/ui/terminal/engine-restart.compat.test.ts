@@ -55,7 +55,7 @@ test('the UI reports an engine restart, keeps running and recovers, and a log re
   await eventually(() => engine.ping(), 60_000);
   const returned = now();
   const reconnectedAt = await terminal.waitFor(
-    (screen) => !/reconnecting/i.test(screen) && /etcd1/.test(screen),
+    (screen) => !/^[^╭]*reconnecting/i.test(screen) && /etcd1/.test(screen),
     20_000,
   );
   checkSpeedGoal('reconnecting to a restarted engine', reconnectedAt - returned, 5_000);

@@ -118,8 +118,9 @@ test('a paste is text in a prompt and nothing elsewhere, also directly after Esc
 test('mouse reports that are still in flight on exit do not reach the shell', async () => {
   const terminal = await startReplay();
   // Simulate the inertial scrolling of a trackpad.
+  const step = mouseAt(terminal, /patroni2 +replica/, 65);
   const wheel = setInterval(() => {
-    if (terminal.leftovers().includes('mouse reports')) terminal.press('\x1b[<65;5;5M');
+    if (terminal.leftovers().includes('mouse reports')) terminal.press(step);
   }, 1);
   onTestFinished(() => clearInterval(wheel));
   await terminal.waitFor(() => terminal.inverseRow() > 5);

@@ -148,7 +148,8 @@ test('a killed replica appears on the screen and in status, recovers, and can be
     if (!(await container.inspect()).State.Running) await container.start();
   });
   const terminal = await openScreen(/● OK/);
-  const recovered = new RegExp(`● OK.*│ ${name} +running +healthy.*│ ${name} +replica +up`, 's');
+  const recovered = new RegExp(`● OK.*─ 13 running.*│ ${name} +replica +up`, 's');
+  const readHealth = async () => (await container.inspect()).State.Health?.Status;
 
   const delays: number[] = [];
   while (delays.length < kills) {
@@ -160,6 +161,7 @@ test('a killed replica appears on the screen and in status, recovers, and can be
     expect(degraded).toMatchObject({ code: 1, stdout: expect.stringMatching(new RegExp(`${name}.* is stopped`)) });
     checkSpeedGoal('status with a killed replica', degraded.ms, 2_000);
     await container.start();
+    await expect.poll(readHealth, { timeout: 45_000 }).toBe('healthy');
     await terminal.waitFor(recovered, 45_000);
   }
   const median = delays.toSorted((a, b) => a - b)[Math.floor(kills / 2)];
