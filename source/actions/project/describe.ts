@@ -267,6 +267,10 @@ function describeLosses({ request, selection, created }: Draft): readonly string
       `If docker compose watch has copied files into ${formatNames(synced)}, they are lost. Rebuild instead to keep your edits.`,
     );
 
+  const repeated = created.filter((service) => service.isManual && !service.isNew && !exists(service));
+  if (repeated.length > 0 && !request.repeatsJobs)
+    sentences.push(`Runs the manual job ${formatNames(repeated)} again, because its container was removed.`);
+
   if (request.renewsVolumes && created.some(exists))
     sentences.push('Each replaced container gets new anonymous volumes.');
 

@@ -71,6 +71,14 @@ test('only a manual job needs consent to run again', async () => {
   expect(isHarmlessStart(await prepare(shop(manual), { runsJobs: true }))).toBe(false);
 });
 
+test.each([
+  ['at the first start', true],
+  ['after down', false],
+])('a manual job without a container, %s', async (_, isNew) => {
+  const change = await prepare([serviceWith('seed', [], { isJob: true, isNew, ...manual })]);
+  expect([summarise(change), isHarmlessStart(change)]).toEqual(['create seed', isNew]);
+});
+
 test.for<[string, Facts, Request, string]>([
   ['the files show to be a job', { sign: 'awaited' }, {}, 'seed completed'],
   ['the user has selected', {}, { services: ['seed'], repeatsJobs: true }, 'seed completed'],
