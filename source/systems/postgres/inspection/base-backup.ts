@@ -52,17 +52,17 @@ function checkPrimary(backup: BaseBackup, attempt: Attempt): Promise<CopyCheck> 
 
 const describeLogin = ({ primary }: BaseBackup): string => `${primary.member.name} would accept the replication login`;
 
-/** Only the default tablespace is measured, so the copy's size is a lower bound. */
+/** Other tablespaces than the two built-in ones may be on other disks, whose room is unknown. */
 async function checkSpace({ standby, directory, primary }: BaseBackup): Promise<CopyCheck> {
   const unread = { unknowns: ['the disk has room for the copy'] };
   const roomBytes = directory === null ? null : await readRoomBytes(standby, directory);
   if (roomBytes === null) return unread;
 
-  const sql = "select pg_tablespace_size('pg_default')::float8 as bytes";
+  const sql = "select pg_tablespace_size('pg_default')::float8 as bytes, count(*) > 2 as has_others from pg_tablespace";
   const rows = await queryPostgresOnce(primary, sql, []).catch(fallbackOnStackError(null));
   const neededBytes = numberOrNull(rows?.[0]?.bytes);
   if (neededBytes === null) return unread;
-  if (neededBytes <= roomBytes) return { unknowns: [] };
+  if (neededBytes <= roomBytes) return rows?.[0]?.has_others === true ? unread : { unknowns: [] };
   return {
     obstacle: `the copy needs ${formatBytes(neededBytes)}, and its disk has room for ${formatBytes(roomBytes)}`,
   };
