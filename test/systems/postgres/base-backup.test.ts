@@ -51,6 +51,7 @@ test.each([
   ['the container has no df', { readDisk: async () => ({ exitCode: 127, output: '' }) }],
   ['the engine does not answer', { readDisk: timeOut }],
   ["the primary's size cannot be read", { readSize: timeOut }],
+  ['there are further tablespaces', { readSize: async () => [{ bytes: 1, has_others: true }] }],
 ])('the space is unknown if %s', async (_, changes) => {
   expect(await check(changes)).toEqual({ unknowns: [expect.stringMatching(/room/)] });
 });
