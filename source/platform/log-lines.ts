@@ -17,7 +17,7 @@ type Consumer = {
 const maxLineLength = 4_000;
 const maxReadBytes = 2 ** 20;
 /** A long timeout, because a crash loop slows the engine just when the log is needed to explain it. */
-export const logTimeoutMs = 6_000;
+const logTimeoutMs = 6_000;
 
 /** Reads up to about 1 MB of a range. @throws StackError */
 export async function readLogLines(log: ContainerLog, range: LogRange): Promise<readonly TimedLine[]> {
