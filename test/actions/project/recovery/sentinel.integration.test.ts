@@ -16,7 +16,11 @@ describe.each(['saved', 'forgetful'] as const)('with %s Sentinels', (layout) => 
     await stack.docker('stop', 'redis1');
 
     const { preview } = await withActions(({ act }) => act('container.start', { on: 'redis2' }), stack.name);
-    expect(preview.choices.map(({ id }) => id)).toEqual(['leave', 'go+allow-data-loss']);
+    expect(preview.choices.map(({ id }) => id)).toEqual([
+      'leave',
+      'go+allow-data-loss',
+      'go+allow-data-loss+after-snapshot',
+    ]);
     await stack.expectRecovery('last');
   });
 
