@@ -79,7 +79,8 @@ test(
 
 test('a check that answers without its database proves nothing, and meets no limit', async () => {
   const origin = `http://127.0.0.1:${await portOf('backend')}`;
-  const checks = ['--app', `${origin}/health`, '--app', `${origin}/ready`];
+  // /health would not do: it waits for a dead Redis, and so may miss the check's timeout.
+  const checks = ['--app', `${origin}/metrics`, '--app', `${origin}/ready`];
   const { code, report } = await runDrillWithReport('redis-master-kill', ...checks, '--max-downtime', '25s');
   expect({ code, codes: report.codes }, report.why).toEqual({ code: 3, codes: ['drill.app-unproven'] });
   expect(report.apps?.map(({ unproven }) => unproven)).toEqual(['unaffected', undefined]);
