@@ -63,8 +63,8 @@ export async function findServerOfApplication(
 }
 
 /**
- * Adds the databases that applications are connected to. The screen shows the database that it has chosen, so it
- * `mayGuess` if a running server does not tell. @throws StackError
+ * Adds the databases that applications are connected to. With `mayGuess`, a running server that does not answer is
+ * skipped, which suits the screen, because it shows the database that it has chosen. @throws StackError
  */
 export async function addUsedDatabases(
   stack: ConnectionStringInput,
@@ -95,7 +95,7 @@ type ClientTarget = {
   readonly stack: ConnectionStringInput;
   /** By default, the one that the stack's applications use. */
   readonly database?: string | undefined;
-  /** The database may be inferred from less than usual, because the user sees it, or has named another. */
+  /** False makes it an error if the server cannot be asked which database the applications use. */
   readonly mayGuess?: boolean;
   /** Prefers the tool for the whole cluster, such as patronictl. */
   readonly isForCluster?: boolean;

@@ -28,7 +28,8 @@ const listSpans = (attempts: readonly TimedAttempt[], to?: number): string[] =>
   assess(attempts, to).outages.map(({ start, end, errors }) => `${start}-${end}: ${errors}`);
 
 test('a service that always answers has no outage, and has recovered at the fault', () => {
-  expect(assess(serve(0, 6_000))).toMatchObject({
+  expect(assess(serve(0, 6_000))).toEqual({
+    downtimeGaps: [expect.objectContaining({ start: 1_000, end: 1_100 })],
     outages: [],
     untested: [],
     downtimeMs: 100,

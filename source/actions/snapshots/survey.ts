@@ -136,7 +136,10 @@ function describeAbsent(platform: Platform, definition: ResolvedLaunchService): 
   };
 }
 
-/** Stands in a snapshot's `omitted` for the folders and external volumes that only the unread Compose files name. */
+/**
+ * The entry of `omitted` for the folders and external volumes that only unreadable Compose files name. Snapshots store
+ * this text, and a restore looks for it, so it must not change.
+ */
 export const unreadServices = 'the folders of services without a container';
 
 export const nameAnonymousVolume = (path: string, service: string): string => `${path} of ${service}`;

@@ -6,8 +6,7 @@
 import type Docker from 'dockerode';
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { waitUntil, withTimeout } from '../../base/wait.ts';
-import type { ContainerInspectResponse } from './details.ts';
-import { toHealthIntervalMs } from './details.ts';
+import { type ContainerInspectResponse, toHealthIntervalMs } from './details.ts';
 import { getJson } from './request.ts';
 
 export type StartedExec<Stream> = { readonly execId: string; readonly stream: Stream };

@@ -52,7 +52,7 @@ function checkPrimary(backup: BaseBackup, attempt: Attempt): Promise<CopyCheck> 
 
 const describeLogin = ({ primary }: BaseBackup): string => `${primary.member.name} would accept the replication login`;
 
-/** Other tablespaces than the two built-in ones may be on other disks, whose room is unknown. */
+/** Every cluster has two tablespaces. Any further one may be on another disk, whose free space is unknown. */
 async function checkSpace({ standby, directory, primary }: BaseBackup): Promise<CopyCheck> {
   const unread = { unknowns: ['the disk has room for the copy'] };
   const roomBytes = directory === null ? null : await readRoomBytes(standby, directory);
