@@ -150,7 +150,10 @@ export class WatchSession {
 
   /** Runs one Compose process. It returns, or throws `precondition.busy`, if the watch must begin anew. */
   async #runCompose(engine: ProjectEngine, plan: WatchPlan): Promise<void> {
+    let isEnding = false;
     const onLine = (line: WatchLine): void => {
+      // Compose reports a build that we interrupt as a failure.
+      if (isEnding) return;
       this.activities.follow(line);
       if (line.kind === 'warning') this.#options.onNotice(`Compose warns: ${line.text}`);
       if (line.kind === 'building') this.#hasUncheckedBuild = true;
@@ -168,6 +171,7 @@ export class WatchSession {
       watch.resume();
       await this.#superviseCompose(engine, watch, plan);
     } finally {
+      isEnding = true;
       await watch.stop();
     }
   }
