@@ -30,7 +30,16 @@ async function expectToWorkAndQuit(shell: PtyTerminal): Promise<void> {
 
 test('Ctrl+Z returns to the shell with its own terminal settings, and fg redraws, again and again', async () => {
   const { shell } = await startJob();
-  const modes = shell.leftovers();
+  const modes = [
+    'alternate screen',
+    'hidden cursor',
+    'no line wrap',
+    'mouse reports',
+    'bracketed paste',
+    'still running',
+  ];
+  // One more mode is on while a frame arrives.
+  await expect.poll(shell.leftovers).toEqual(modes);
   for (let round = 0; round < 3; round += 1) {
     shell.press('^Z');
     await expectSuspended(shell);
