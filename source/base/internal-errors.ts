@@ -1,6 +1,14 @@
 /**
  * Reports the errors that nothing was written to handle, so that a process that watches a stack can outlive them. A
  * `task` completes the word "cannot", as in `poll the members`. Errors are kept by task, so it must be a fixed text.
+ *
+ * An uncaught error is reported too, but nothing restarts the task that it has ended. So use one of these:
+ * - the monitor's `Supervisor`, for a recurring task that the verdict depends on
+ * - `failIfHung` (timeout.ts), for recurring work that could hang
+ * - `restartOnError`, for a background loop
+ * - `containError`, for a step that the rest can do without
+ * - `reportIfBug`, in a `catch` for the failures of an outside system
+ * - `<Boundary>`, for a part of the screen
  */
 import process from 'node:process';
 import { debug } from './debug.ts';

@@ -1,6 +1,10 @@
 /**
  * The contract that every platform implements: `Platform`, and the optional `Capabilities`. The helpers at the end tell a
  * platform that failed to answer from one that answered "there is no such thing".
+ *
+ * A platform translates its objects into `ContainerDetails`, because no layer above reads its labels. paws-top hides the
+ * keys, drills and checks that need a capability that it omits. Its tunnels must report their failures to a
+ * `TunnelHealthTracker`, so that a member behind a broken one is unknown, and not down.
  */
 import type { Duplex, Readable } from 'node:stream';
 import { fallbackOnStackError, type Problem, StackError } from '../base/errors.ts';

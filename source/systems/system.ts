@@ -1,4 +1,9 @@
-/** The contract that each monitored system, such as etcd or Redis, implements. Start reading at the type `System`. */
+/**
+ * The contract that each monitored system, such as etcd or Redis, implements. Start reading at the type `System`.
+ *
+ * A system also merges its types into `TypesBySystem`, and has a key in config/files/project-schema.ts. It imports no other
+ * system, except for postgres/index.ts. If it depends on another, its `assess` receives that system's assessment.
+ */
 import type { ChangeEvent, EventInput, Fact, PushNotification } from '../base/events.ts';
 import type { Level } from '../base/levels.ts';
 import type { TypesBySystem } from '../base/system-types.ts';

@@ -77,6 +77,7 @@ export type Pane = {
   readonly weight?: number;
   /** Whether the stack contains anything for this pane to show. */
   present(report: Report): boolean;
+  /** Applies `options.filter` to the rows, and passes them and `options.sort` to `createTableSection`. */
   content(view: StackView, options: PaneOptions): PaneContent;
 };
 

@@ -7,7 +7,8 @@ import { InkDrawsRowsContext, rowsByBox } from './Canvas.tsx';
 /**
  * Draws tables, graphs and log lines quickly. Each line must already be padded to the box's width. Ink only lays out an
  * empty box, and `Canvas` inserts the lines into Ink's output. Ink draws them itself, as `<Text>`, if they overlap
- * something or if there is no `RowWriter`, as with a screen reader.
+ * something, are cut at a side, share a frame with a box that has a background colour, or if there is no `RowWriter`, as
+ * with a screen reader. Avoid those layouts: while any `<Text>` is shown, a frame costs several times as much.
  */
 export const Rows = memo(
   function Rows({ lines }: { readonly lines: readonly string[] }) {

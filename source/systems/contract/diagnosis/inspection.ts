@@ -132,7 +132,10 @@ export type KnownError = {
   readonly mayBeIntended?: true;
 };
 
-/** Patterns that select the log lines to report as recurring problems, or to quote as the cause of a failure. */
+/**
+ * Patterns that select the log lines to report as recurring problems, or to quote as the cause of a failure. The patterns
+ * for clients do not apply to a member's log: a rejected password in a replica's log is about replication.
+ */
 export type LogRules = {
   /** Lines that count although their level is below a warning. */
   readonly alsoProblems?: RegExp;
