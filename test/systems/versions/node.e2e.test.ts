@@ -10,7 +10,7 @@ beforeAll(ensureStack);
 test.each(nodeVersions)('the screen finds the included stack on Node %s', async (version) => {
   const terminal = openTerminal({ command: await ensureNode(version), args: [cli, ...projectArgs] });
   onTestFinished(() => terminal.close());
-  await terminal.waitFor(/● OK.*patroni1.*sentinel1/s, 45_000);
+  await terminal.waitFor((screen) => ['● OK', 'patroni1', 'sentinel1'].every((text) => screen.includes(text)), 45_000);
   terminal.press('q');
   expect(await terminal.exit).toMatchObject({ code: 0 });
 });
