@@ -210,7 +210,7 @@ describeRows(
       const hasHeartbeat = async () => (await runSql(port, 'select from pg_largeobject_metadata')).length > 0;
       const codes = ['patroni.leader-changed', 'patroni.switchover-requested', 'haproxy.routing-changed'];
       await stack.expectEvents(codes, hasHeartbeat, async () => {
-        const { systems } = await stack.drill('patroni-failover', 'patroni');
+        const { systems } = await stack.drill('patroni-failover', 'patroni', ['haproxy', 'pgbouncer']);
         expect(systems[0]?.phases.electedMs).toEqual(expect.any(Number));
         await stack.untilHealthy();
         await stack.act('patroni.switchover', { choice: 'pg1' });

@@ -101,11 +101,16 @@ export async function watchStack(servers: Servers, members: object, node: string
       return findings.map(({ check }) => check);
     },
 
-    /** Runs a drill, which must end with a new leader and without data loss. */
-    async drill(id: string, system: SystemName): Promise<DrillReport> {
+    /**
+     * Runs a drill, which must end with a new leader and without data loss. It cannot write through the `proxies`,
+     * because they have no container, and each is a doubt.
+     */
+    async drill(id: string, system: SystemName, proxies: readonly SystemName[] = []): Promise<DrillReport> {
       const report = await json<DrillReport>(['drill', id, '--yes-remote']);
-      expect(report, report.why).toMatchObject({ verdict: expect.stringMatching(/passed|failed/), healed: true });
-      expect(listUnexplainedCodes(report), report.why).toEqual([]);
+      const verdict = expect.stringMatching(proxies.length === 0 ? /passed|failed/ : /inconclusive|failed/);
+      expect(report, report.why).toMatchObject({ verdict, healed: true });
+      expect(listUnexplainedCodes(report), report.why).toEqual(proxies.map(() => 'drill.not-measured'));
+      for (const proxy of proxies) expect(report.why).toContain(`${proxy} was not measured`);
       const result = report.systems.find((measured) => measured.system === system);
       expect(result).toMatchObject({ writes: { lost: 0, unexpected: 0 }, leaderAfter: expect.any(String) });
       expect(report.configurations).toHaveProperty(system);
