@@ -186,6 +186,7 @@ const everyCommand: readonly (readonly [line: string, until?: RegExp])[] = [
   ['start --dry-run'],
   ['stop --dry-run'],
   ['restart --dry-run'],
+  ['snapshot save --dry-run'],
   ['backup ../dump.sql'],
   ['restore ../dump.sql --verify --yes'],
   ['init'],

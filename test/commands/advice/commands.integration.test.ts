@@ -34,7 +34,11 @@ function commandsLike(pattern: RegExp): readonly string[] {
   const found = [...new Set(lines.flatMap((line) => line.match(pattern) ?? []))];
   expect(found).not.toEqual([]);
   return found.map((command) =>
-    command.replace(/\$\{[^}]*\}|…/g, '1').replace(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word),
+    command
+      .replace(/\$\{quoteLiteral\(\w+\)\}/g, "'1'")
+      .replace(/(?<=^SENTINEL SET )\$\{[^}]*\}/, 'NAME')
+      .replace(/\$\{[^}]*\}|…/g, '1')
+      .replace(/\b[A-Z]+\b/g, (word) => placeholders[word] ?? word),
   );
 }
 
@@ -50,14 +54,14 @@ function outputOf(command: string, env: Readonly<Record<string, string>> = {}): 
 }
 
 /** Matches options, placeholders, settings and interpolations; a plain lower-case token ends the command. */
-const argument = String.raw`(?: (?:(?:--[\w-]+|[\w.$\{\}]+)=[\w$\{\}…]+|--[\w-]+|[A-Z]+\b|\$\{\w+\}))*`;
+const argument = String.raw`(?: (?:(?:--[\w-]+|[\w.$\{\}]+)=[\w$\{\}…]+|--[\w-]+|[A-Z]+\b|\$\{[^}]*\}))*`;
 
 test('patronictl accepts every command', async () => {
   const folder = createTestFolder({
     'patronictl.yaml': `{ scope: shop, etcd3: { hosts: "127.0.0.1:${await startEtcd(null)}" } }`,
   });
   const known = outputOf('patronictl --help').match(/(?<=^ {2})[a-z][\w-]+/gm) ?? [];
-  const literal = commandsLike(new RegExp(`patronictl (?:${known.join('|')})\\b${argument}`, 'g'));
+  const literal = commandsLike(new RegExp(`(?<!of )patronictl (?:${known.join('|')})\\b${argument}`, 'g'));
   const computed = adviseOnLogicalSlots(['cdc', 'audit'], []).match(/^patronictl .* --set .*/gm) ?? [];
   expect(computed).toHaveLength(1);
   for (const command of [...literal, ...computed]) {
@@ -85,7 +89,7 @@ test('Redis and Sentinel accept every command', async () => {
     expect.soft(reply(ports.replica, command), command).toBe('OK\n');
   }
   for (const command of commandsLike(
-    /SENTINEL (CONFIG SET [\w-]+ \w+|RESET( NAME)?(?! \$)|SET NAME( [a-z-]+ (\d+|NUMBER|…))+)(?=[ ,.])/g,
+    /SENTINEL (CONFIG SET [\w-]+ \w+|RESET( NAME)?(?! \$)|SET \$\{[^}]*\}( [a-z-]+ (\d+|\$\{\w+\}|…))+)(?=[ ,.\\])/g,
   )) {
     expect.soft(reply(ports.sentinel, command), command).toMatch(/^(OK|1)\n$/);
   }

@@ -134,7 +134,7 @@ describe('PostgreSQL with pg_stat_statements, by address', () => {
     const guest = openScreen(addressOf('guest'));
 
     await guest.waitFor(/shop on 127\.0\.0\.1[\s\S]*pgbench .* 4 │[\s\S]*\(hidden statements of postgres@shop\)/);
-    await guest.waitFor(/primary +running +\d+ +\S+ +([5-9]|\d\d) .* \d{3} +<?\d+ms/);
+    await guest.waitFor(/primary +running +\d+ +\S+ +([5-9]|\d\d) .* \d{3} +│/);
     await owner.waitFor((screen) => {
       const shown = Number(/FROM pgbench_accounts WHERE aid = \? +(\d+) /.exec(screen)?.[1]);
       const reported = rates.reduce((sum, rate) => sum + rate, 0) / rates.length;
@@ -146,6 +146,8 @@ describe('PostgreSQL with pg_stat_statements, by address', () => {
 
     await server.query('alter role guest connection limit 4');
     await guest.waitFor(/near its connection limit/);
+    // Only the zoomed pane has the round trip.
+    await pressUntil(guest, '8z', /primary +running .* \d{3} +<?\d+ms/);
   });
 
   test('keys answer with 5,000 distinct statements, and a hidden pane polls nothing', async () => {
