@@ -132,12 +132,13 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
     });
 
     test('can be drilled without a published port', async () => {
-      const report: DrillReport = JSON.parse(await sh('paws-top drill etcd-leader-kill --yes --json'));
+      const report: DrillReport = JSON.parse(await sh('cd ~/shop; paws-top drill etcd-leader-kill --yes --json'));
       expect(report).toMatchObject({ verdict: 'passed', healed: true });
     });
 
     test('can be traced, and no helper is left', async () => {
-      await sh(formatTraceScript('talker', 'podman exec shop_talker_1 redis-cli -h cache incr visits', 'INCR visits'));
+      const increment = 'podman exec shop_talker_1 redis-cli -h cache incr visits';
+      await sh(`cd ~/shop; ${formatTraceScript('talker', increment, 'INCR visits')}`);
       expect(await sh('podman ps --all --quiet --filter label=paws-top.helper')).toBe('');
     });
 
