@@ -41,7 +41,7 @@ import { buildUnusedWorkloadReport } from './unused-workload.ts';
 /** The timeout for one write attempt. It is similar to that of a typical client. */
 const attemptTimeoutMs = 1_000;
 
-const leaveOutProxy = 'leave the proxy out with "services: {NAME: none}" in .paws-top.yaml';
+const leaveOutProxy = 'leave the proxy out with "services: {NAME: none}" in .paws-top.yaml, or remove its address';
 
 /**
  * Runs one drill: starts writes, injects the faults, measures, heals and reads the writes back. Faults are always

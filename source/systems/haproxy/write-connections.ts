@@ -18,9 +18,9 @@ export async function connectionsThroughHaproxy(
   const connections = proxies.map(async ({ platform, access, details }) => {
     const routes = Object.values((access.configured ?? {}) as HaproxyConfiguration['routes']);
     // The same proxy may also have backends for Redis.
-    const route = routes.find(
-      ({ role, port, servers }) => role === 'writes' && port !== null && Object.entries(servers).some(isMember),
-    );
+    const toMembers = routes.filter(({ port, servers }) => port !== null && Object.entries(servers).some(isMember));
+    // With one server, no health check is needed to select the primary.
+    const route = toMembers.find(({ role }) => role === 'writes') ?? (direct.length === 1 ? toMembers[0] : undefined);
     if (route?.port == null || postgres === null) return null;
 
     const writeEndpoint = await platform.endpoint(details, route.port);
