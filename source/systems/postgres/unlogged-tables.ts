@@ -2,10 +2,12 @@
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { formatFullList, formatList, sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../model/access.ts';
-import { inDatabase, queryPostgresOnce } from './query-once.ts';
+import { inDatabase, queryPostgresOnce, withMonitoringClient } from './query-once.ts';
 
 /** Limits the search, which opens a connection to each database. */
 const maxSearchMs = 3_000;
+/** The server has just answered, so it is not hung, but a new tunnel through SSH can take seconds on a busy machine. */
+const readTimeoutMs = 10_000;
 const maxNames = 20;
 
 const databasesQuery = `select datname as name, has_database_privilege(oid, 'connect') as is_open from pg_database
@@ -22,7 +24,9 @@ export async function describeUnloggedTables(access: MemberAccess): Promise<stri
   for (const { name, is_open } of databases) {
     const database = String(name);
     const read = () =>
-      queryPostgresOnce(inDatabase(access, database), tablesQuery, []).catch(fallbackOnStackError(null));
+      withMonitoringClient(inDatabase(access, database), readTimeoutMs, (client) =>
+        client.query<{ name: string }>(tablesQuery, []),
+      ).catch(fallbackOnStackError(null));
     const rows = is_open && performance.now() < deadline ? await read() : null;
     if (rows === null) unread.push(database);
     else tables.push(...rows.map((table) => `${table.name} in ${database}`));
