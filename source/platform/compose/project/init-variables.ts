@@ -29,5 +29,6 @@ export const digest = (text: string): string => createHash('sha256').update(text
 
 export function digestInitVariables(env: Environment): Environment {
   const entries = Object.entries(env).filter(([name]) => initRules.some(({ variables }) => variables.test(name)));
-  return Object.fromEntries(entries.map(([name, value]) => [name, digest(value)]));
+  // Compose passes a container's variables in a random order.
+  return Object.fromEntries(entries.toSorted().map(([name, value]) => [name, digest(value)]));
 }
