@@ -54,7 +54,7 @@ const restore: Row = {
   prepare: saveBackup,
   async start(user) {
     await holdWrites(user);
-    user.start(['restore', 'saved.sql', '--yes']);
+    user.start(['restore', 'saved.sql', '--yes-remote']);
     await waitForHeldWrite(user);
   },
   finish: releaseWrites,
@@ -123,6 +123,7 @@ export const commandRows: readonly Row[] = [
       const app = [process.execPath, 'app.cjs', createRequire(import.meta.url).resolve('pg'), String(port)];
       user.start([
         'rehearse',
+        await findUrl(user),
         '--yes-remote',
         '--only',
         'postgres:outage',
@@ -184,7 +185,8 @@ export const commandRows: readonly Row[] = [
     finish: async ({ terminal }) => terminal.press('Enter'),
   }),
   command('psql with a running statement', {
-    mayDiffer: ['statements'],
+    // The user cancels the statement.
+    mayDiffer: ['statements', 'disconnects'],
     async start(user) {
       user.start(['psql', '-c', 'select pg_sleep(1000)']);
       await waitForHeldWrite(user);
@@ -200,13 +202,13 @@ export const commandRows: readonly Row[] = [
     prepare: ({ project }) => project.compose('stop web'),
     shown: /web/,
   }),
-  command('up . --yes', {
+  command('up . --yes-remote', {
     mayDiffer: ['containers'],
     prepare: ({ project }) => project.compose('stop web'),
     shown: /web/,
   }),
-  command('profile --add extra --yes', { mayDiffer: ['containers'], shown: /extra/ }),
-  command('down . --yes', { mayDiffer: serverRestart, shown: /web/ }),
+  command('profile --add extra --yes-remote', { mayDiffer: ['containers'], shown: /extra/ }),
+  command('down . --yes-remote', { mayDiffer: serverRestart, shown: /web/ }),
   // These connect to nothing.
   ...['replay demo --json', 'keys', 'completion bash', 'help'].map((name) => command(name, { coverage: 'once' })),
 ];

@@ -72,6 +72,7 @@ test(
       await terminal.close();
     });
     await terminal.waitFor(/● OK[^$]*can lose any one host[^$]*HOST/, 90_000);
+    terminal.press('z');
     b.link.set('reset');
     await terminal.waitFor(/host b (did not answer|has not answered)[^$]*etcd@b +running +as of/, 60_000);
     await b.run('docker', 'pause', 'shop-sentinel-1');

@@ -58,7 +58,7 @@ afterAll(() => site?.end());
 
 describe('the included stack on two nodes', { timeout: 400_000 }, () => {
   test('up --swarm copies a missing image to a node and finishes when the stack is healthy', async () => {
-    await b.sh('docker image rm paws-top/redis');
+    await b.sh('docker image rm --force $(docker image ls --quiet paws-top/redis:latest)');
     const output = await sh(workstation, `paws-top up --swarm ${both} 2>&1`);
     expect(output).toMatch(/1 image to b.*nodes: a, b, a.*the stack is ok/s);
   });
