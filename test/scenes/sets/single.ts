@@ -7,7 +7,7 @@ import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { takePicture } from '../pictures.ts';
 import { assertUnusedProject, type Defer, defineSet } from '../scene-set.ts';
 import { openShell, type Shell } from '../shell.ts';
-import { excerpt, formatConsole, paragraph } from '../transcripts.ts';
+import { excerpt, field, formatConsole } from '../transcripts.ts';
 
 export const project = 'showtime';
 
@@ -127,7 +127,7 @@ export const single = defineSet(startProject, {
   async troubleshooting({ run }) {
     await run('docker compose exec cache redis-cli config set maxmemory 100kb');
     try {
-      return formatConsole(excerpt(await run('paws-top status', 2), paragraph('DOWN')));
+      return formatConsole(excerpt(await run('paws-top status', 2), /^DOWN.*/m, field('down'), field('fix')));
     } finally {
       await run('docker compose exec cache redis-cli config set maxmemory 0');
     }
