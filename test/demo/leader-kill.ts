@@ -25,7 +25,7 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('hold 1800');
   await press('Enter', /Type patroni\d and press Enter/);
   // The application is discovered in the background, and the plan should show it.
-  await waitFor(/\/health/);
+  await waitFor(/\/ready/);
   const target = /Type (patroni\d) and press Enter/.exec(screen())?.[1] ?? '';
   cue('say Type the member name to confirm');
   await type(target);
