@@ -65,7 +65,8 @@ export function describeStackSize(report: Report): string {
   const members = systemNames.reduce((sum, system) => sum + membersIn(report, system).length, 0);
   const containers = report.containers.filter(({ isNotStarted }) => !isNotStarted).length;
   const isByAddress = containers === 0 && (members > 0 || report.engine.version === noEngineVersion);
-  return isByAddress ? plural(members, 'member') : plural(containers, 'container');
+  if (!isByAddress) return plural(containers, 'container');
+  return members === 1 ? '1 server' : plural(members, 'member');
 }
 
 /** Narrows a report to one cluster. Systems with the same clusters (Redis and Sentinel) are narrowed together. */

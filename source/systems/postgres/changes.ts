@@ -25,13 +25,14 @@ export function primaryChanges(
 
   // Each event carries facts (a topic and its new value), which identify duplicate reports from other sources.
   const { leader, writable } = current;
+  const role = system === 'patroni' ? 'leader' : 'primary';
   if (previous.leader !== leader && leader === null)
-    add('leader-lost', 'bad', 'no leader', eventFactFields(`${system}.leader`, null));
+    add('leader-lost', 'bad', `no ${role}`, eventFactFields(`${system}.leader`, null));
   else if (previous.leader !== leader) {
     // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
     const oldTimeline = previous.timeline ?? maxOrNull(previous.members.map((row) => row.timeline));
     const timeline = current.timeline === null ? [] : [{ topic: `${system}.timeline`, value: `${current.timeline}` }];
-    const text = `${leader} became leader · timeline ${formatTransition(oldTimeline, current.timeline)}`;
+    const text = `${leader} became ${role} · timeline ${formatTransition(oldTimeline, current.timeline)}`;
     const facts = eventFactFields(`${system}.leader`, leader, ...timeline);
     add('leader-changed', 'info', text, { subject: leader, ...facts });
   }
