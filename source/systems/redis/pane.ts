@@ -101,7 +101,7 @@ function buildSections(view: StackView, options: PaneOptions): readonly TableSec
   const nodes = applyFilter(filter, redis?.members ?? [], searchText);
   const sentinels = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
   const columns = omitUnusedColumns(redisColumns(view.history), redis?.members ?? []);
-  const facts = listSentinelFacts(view).map((fact) => [fact]);
+  const facts = listSentinelFacts(view).map((fact) => [options.isStarting ? span(fact.text) : fact]);
   const caption = [span('Sentinel'), span(' ── ', 'faint'), ...joinSpans(facts, ' · ')];
   return [
     memberTable('redis', { columns, rows: nodes }, view, options),

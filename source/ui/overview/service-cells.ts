@@ -70,7 +70,7 @@ export function drawNotes(row: ContainerRow, links: readonly Link[], errorCount:
   const named = new Set<string>();
   /** Adds a note that names the servers of the matching links. Each server is named once, in its most urgent note. */
   function noteLinks(mark: string, style: TextSpan['style'], matches: (link: Link) => boolean): void {
-    const matching = links.filter(matches).map(({ member, address }) => member ?? address);
+    const matching = links.filter(matches).map(nameServer);
     const servers = new Set(matching.filter((server) => !named.has(server)));
     for (const server of servers) named.add(server);
     if (servers.size > 0) notes.push(span(`${mark} ${sanitizeText([...servers].sort().join(' '))}`, style));
@@ -94,4 +94,10 @@ const awaitedStates = { started: 'start', healthy: 'be healthy', completed: 'fin
 
 export function describeWait({ waitsFor = [] }: ContainerRow): string {
   return `for ${formatList(waitsFor.map(({ service, until }) => `${service} to ${awaitedStates[until]}`))}`;
+}
+
+/** If none of an address's hosts works, the link's member is only the one that was tried, and may be healthy. */
+function nameServer(link: Link): string {
+  const hasSeveralHosts = link.address.includes(',');
+  return (hasSeveralHosts && isBroken(link) ? link.system : link.member) ?? link.address;
 }
