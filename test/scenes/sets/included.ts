@@ -22,9 +22,9 @@ export const included = defineSet(start, {
     takePicture(shell, {
       name: 'quick-start',
       project,
-      rows: 44,
+      rows: 28,
       description:
-        'The screen shows the included stack: the verdict OK, the containers, the members of etcd, Patroni and Redis with their roles, the log, start-up errors, and the timeline.',
+        'The screen shows the included stack: the verdict OK, the containers, the members of etcd, Patroni and Redis with their roles, the log, and the timeline.',
       async play({ watch, waitFor }) {
         await watch(15);
         await waitFor(/ ● OK /);

@@ -63,14 +63,6 @@ export const single = defineSet(startProject, {
     }
   },
 
-  snapshots: async ({ run }) =>
-    formatConsole(
-      excerpt(await run('paws-top snapshot save before-migration --yes'), /^.*saved the snapshot.*/m),
-      await run("psql -c 'drop table stock'"),
-      excerpt(await run('paws-top snapshot restore before-migration --yes'), /^.*restored.*/m),
-      await run("psql -Atc 'select count from stock'"),
-    ),
-
   'log-view': (shell) =>
     takePicture(shell, {
       name: 'log-view',
@@ -117,6 +109,14 @@ export const single = defineSet(startProject, {
           await watch(3);
         },
       }),
+    ),
+
+  snapshots: async ({ run }) =>
+    formatConsole(
+      excerpt(await run('paws-top snapshot save before-migration --yes'), /^.*saved the snapshot.*/m),
+      await run("psql -c 'drop table stock'"),
+      excerpt(await run('paws-top snapshot restore before-migration --yes'), /^.*restored.*/m),
+      await run("psql -Atc 'select count from stock'"),
     ),
 
   async testing({ run }) {
