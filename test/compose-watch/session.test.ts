@@ -20,7 +20,9 @@ case "$*" in
   *--hash*) cat >/dev/null; echo api same ;;
   *' config '*) cat compose.yaml ;;
   *' build api') echo build >>calls; if [ -e broken ]; then echo 'no such module'; exit 1; fi ;;
-  *' watch --no-up api') echo watch >>calls; echo $$ >pid; echo 'Watch enabled' >output; exec tail -f output ;;
+  *' watch --no-up api') echo watch >>calls; echo $$ >pid; echo 'Watch enabled' >output
+    (trap 'echo "Build failed. Error: context canceled"; exit' TERM; while kill -0 $$; do sleep 0.1; done) 2>/dev/null &
+    exec tail -f output ;;
   *) echo "unexpected: $*" >&2; exit 1 ;;
 esac`;
 
@@ -48,13 +50,14 @@ async function startSession({ isBroken = false } = {}) {
     access: async () => [],
     compose: async () => ({ project, containers: await platform.list('paws'), files: 'given' }),
   };
+  const activities: string[] = [];
   const session = new WatchSession({
     env,
     project: 'paws',
     services: null,
     connect: engine.connect,
     openDependencies: async () => ({ dependencies: dependencies as ActionDependencies, close: () => {} }),
-    onActivity: () => {},
+    onActivity: ({ activity }) => activities.push(activity),
     onState: () => {},
     onNotice: () => {},
   });
@@ -68,6 +71,7 @@ async function startSession({ isBroken = false } = {}) {
   return {
     session,
     engine,
+    activities,
     lock: () => lockStack(env, 'paws', {}),
     isLocked: async () => (await findLockHolder(lockFolderOf(env, 'paws'))) !== null,
     print: (line: string) => appendFileSync(pathOf('output'), `${line}\n`),
@@ -99,12 +103,14 @@ test('after a change that replaces a container, Compose reads the files anew, an
   await poll(readCalls).toEqual(['watch', 'build', 'watch', 'build']);
 });
 
-test('a build begins the watch anew if another program has replaced a container', async () => {
-  const { engine, print, readCalls } = await startSession();
+test('a build begins the watch anew, and does not fail, if another program has replaced a container', async () => {
+  const { engine, activities, print, readCalls } = await startSession();
   engine.remove('first');
   engine.put(createApi('second'));
   print('Rebuilding service(s) ["api"] after changes were detected...');
   await poll(readCalls).toEqual(['watch', 'build', 'watch', 'build']);
+  expect(activities).toContain('building');
+  expect(activities).not.toContain('build-failed');
 });
 
 test('a build that a drill interrupts is repeated afterwards', async () => {
