@@ -18,11 +18,15 @@ export function findMainDatabase(members: readonly MemberAccess[], stack: Connec
     findApplicationDatabase(members, stack),
     findAgreedName(used.map(({ database }) => database)),
     // These only say which database the image creates. An application such as Rails may create another for itself.
-    ...ofImage.map((env) => (isBitnami(env) && (env.POSTGRESQL_DATABASE || env.POSTGRES_DATABASE)) || env.POSTGRES_DB),
-    // Without POSTGRES_DB, the official image names the database after the user (docker-entrypoint.sh).
-    ...ofImage.map((env) => (isBitnami(env) ? undefined : env.POSTGRES_USER)),
+    ...ofImage.map(findCreatedDatabase),
   ];
   return candidates.find((name) => name && name !== 'postgres') ?? 'postgres';
+}
+
+function findCreatedDatabase(env: ContainerDetails['env']): string | undefined {
+  if (isBitnami(env)) return env.POSTGRESQL_DATABASE || env.POSTGRES_DATABASE || env.POSTGRES_DB;
+  // Only without POSTGRES_DB does the official image name the database after the user (docker-entrypoint.sh).
+  return env.POSTGRES_DB || env.POSTGRES_USER;
 }
 
 const sessionsQuery = `select distinct datname as name from pg_stat_activity

@@ -22,6 +22,7 @@ test.each<[string, Variables, Variables[], string]>([
   ['POSTGRES_DB', { POSTGRES_DB: 'app', POSTGRES_USER: 'shop' }, [url('app'), url('keycloak')], 'app'],
   ["the application's own name", { POSTGRES_DB: 'chat' }, [{ POSTGRES_HOST: 'db', POSTGRES_DATABASE: 'live' }], 'live'],
   ['only POSTGRES_USER', { POSTGRES_USER: 'shop' }, [], 'shop'],
+  ['POSTGRES_USER beside POSTGRES_DB=postgres', { POSTGRES_USER: 'shop', POSTGRES_DB: 'postgres' }, [], 'postgres'],
   ["Bitnami's user", { POSTGRES_USER: 'shop', BITNAMI_APP_NAME: 'postgresql' }, [], 'postgres'],
   ["the applications' URL", { POSTGRES_USER: 'shop' }, [url('shop_dev'), url('shop_dev')], 'shop_dev'],
   ['a group of variables', {}, [{ DB_HOST: 'db', DB_NAME: 'kutt', DB_USER: 'kutt' }], 'kutt'],
