@@ -19,8 +19,10 @@ export async function connectionsThroughHaproxy(
     const routes = Object.values((access.configured ?? {}) as HaproxyConfiguration['routes']);
     // The same proxy may also have backends for Redis.
     const toMembers = routes.filter(({ port, servers }) => port !== null && Object.entries(servers).some(isMember));
-    // With one server, no health check is needed to select the primary.
-    const route = toMembers.find(({ role }) => role === 'writes') ?? (direct.length === 1 ? toMembers[0] : undefined);
+    // A backend that lists nothing but the only server needs no health check to select the primary.
+    const route =
+      toMembers.find(({ role }) => role === 'writes') ??
+      toMembers.find(({ role, servers }) => role === null && direct.length === 1 && Object.keys(servers).length === 1);
     if (route?.port == null || postgres === null) return null;
 
     const writeEndpoint = await platform.endpoint(details, route.port);

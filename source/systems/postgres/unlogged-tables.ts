@@ -4,10 +4,8 @@ import { formatFullList, formatList, sanitizeLine } from '../../base/format.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import { inDatabase, queryPostgresOnce, withMonitoringClient } from './query-once.ts';
 
-/** Limits the search, which opens a connection to each database. */
-const maxSearchMs = 3_000;
-/** The server has just answered, so it is not hung, but a new tunnel through SSH can take seconds on a busy machine. */
-const readTimeoutMs = 10_000;
+/** Limits the search, which opens a connection to each database. A new tunnel through SSH can take seconds. */
+const maxSearchMs = 10_000;
 const maxNames = 20;
 
 const databasesQuery = `select datname as name, has_database_privilege(oid, 'connect') as is_open from pg_database
@@ -24,7 +22,7 @@ export async function describeUnloggedTables(access: MemberAccess): Promise<stri
   for (const { name, is_open } of databases) {
     const database = String(name);
     const read = () =>
-      withMonitoringClient(inDatabase(access, database), readTimeoutMs, (client) =>
+      withMonitoringClient(inDatabase(access, database), maxSearchMs, (client) =>
         client.query<{ name: string }>(tablesQuery, []),
       ).catch(fallbackOnStackError(null));
     const rows = is_open && performance.now() < deadline ? await read() : null;

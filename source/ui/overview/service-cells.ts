@@ -96,7 +96,7 @@ export function describeWait({ waitsFor = [] }: ContainerRow): string {
   return `for ${formatList(waitsFor.map(({ service, until }) => `${service} to ${awaitedStates[until]}`))}`;
 }
 
-/** If none of an address's hosts works, the link's member is only the one that was tried, and may be healthy. */
+/** Of several hosts, a broken link's member is only the one that the client would try next, and may be healthy. */
 function nameServer(link: Link): string {
   const hasSeveralHosts = link.address.includes(',');
   return (hasSeveralHosts && isBroken(link) ? link.system : link.member) ?? link.address;
