@@ -19,7 +19,7 @@ export async function connectionsThroughHaproxy(
     const routes = Object.values((access.configured ?? {}) as HaproxyConfiguration['routes']);
     // The same proxy may also have backends for Redis.
     const toMembers = routes.filter(({ port, servers }) => port !== null && Object.entries(servers).some(isMember));
-    // A backend that lists nothing but the only server needs no health check to select the primary.
+    // A stack with one server needs no health check that selects the primary, if the backend lists only that server.
     const route =
       toMembers.find(({ role }) => role === 'writes') ??
       toMembers.find(({ role, servers }) => role === null && direct.length === 1 && Object.keys(servers).length === 1);

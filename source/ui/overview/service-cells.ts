@@ -96,7 +96,7 @@ export function describeWait({ waitsFor = [] }: ContainerRow): string {
   return `for ${formatList(waitsFor.map(({ service, until }) => `${service} to ${awaitedStates[until]}`))}`;
 }
 
-/** Of several hosts, a broken link's member is only the one that the client would try next, and may be healthy. */
+/** Names the system if a link to several hosts is broken, because the link's member may then be a healthy one. */
 function nameServer(link: Link): string {
   const hasSeveralHosts = link.address.includes(',');
   return (hasSeveralHosts && isBroken(link) ? link.system : link.member) ?? link.address;
