@@ -44,6 +44,9 @@ CMD ["/etc/paws/etcd/start"]
 # Patroni and PostgreSQL 15 --------------------------------------------------------------------------------------------
 FROM debian AS patroni-files
 RUN unpack patroni python3-etcd python3-psycopg2 python3-cdiff postgresql-15 libxml2/bookworm
+# Debian's etcd puts an error's text in `message`, where this Patroni does not look (patroni/patroni#3525). After any change
+# of etcd's users, Patroni would not learn that it must log in again, and could not write to etcd until its restart.
+RUN sed -i "s/ or data.get('Error')$/& or data.get('message')/" /out/usr/lib/python3/dist-packages/patroni/dcs/etcd3.py
 
 FROM runtime AS patroni
 COPY --from=patroni-files /out /

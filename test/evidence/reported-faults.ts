@@ -172,10 +172,10 @@ export const reportedFaults: readonly ReportedFault[] = [
     ],
   },
   {
-    title: 'authentication is enabled in etcd, and Patroni has no login',
+    title: "etcd rejects Patroni's login",
     source: 'patroni/patroni#3581',
-    breaks: 'patroni',
-    cause: /user name is empty|authentication|password/,
+    breaks: 'writes',
+    cause: /authentication|password/,
     changes: [
       shell(
         'etcdLeader',

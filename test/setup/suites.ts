@@ -184,6 +184,7 @@ export const filesOutsideGate = [
   'stack/cascade.e2e.test.ts',
   'stack/chosen-data.e2e.test.ts',
   'stack/down-up.e2e.test.ts',
+  'stack/etcd-users.e2e.test.ts',
   'stack/lost-network.integration.test.ts',
   'stack/profile-change.e2e.test.ts',
   'stack/proxies.e2e.test.ts',

@@ -8,8 +8,8 @@ import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { narrowSnapshotToCluster } from '../../../source/stack/clusters.ts';
 import { applicationCases } from './applications.ts';
 import { probedFaults } from './probed-faults.ts';
-import { listRecordings, loadRecording, type Recording, toRecordingName } from './recording.ts';
-import { isolateSavedState, listGivenFindings, replay } from './replay.ts';
+import { listGivenFindings, listRecordings, loadRecording, type Recording, toRecordingName } from './recording.ts';
+import { isolateSavedState, replay } from './replay.ts';
 
 isolateSavedState();
 

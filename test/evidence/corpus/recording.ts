@@ -29,6 +29,10 @@ export const listRecordings = (): readonly string[] => readdirSync(folder).map((
 export const loadRecording = (name: string): Recording =>
   JSON.parse(gunzipSync(readFileSync(join(folder, name + suffix))).toString());
 
+/** The findings that a replay takes from the recording, because it cannot make them anew from the entry points and logs. */
+export const listGivenFindings = ({ probed }: Recording) =>
+  probed.reasons.filter(({ code, text }) => !code.endsWith('.entry-point-failed') && !text.includes('has logged this'));
+
 export function saveRecording(name: string, json: string): void {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, name + suffix), gzipSync(json, { level: 9 }));

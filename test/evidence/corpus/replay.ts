@@ -16,7 +16,7 @@ import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { systemNames } from '../../../source/systems/by-system.ts';
 import type { SystemInspection } from '../../../source/systems/contract/diagnosis/inspection.ts';
 import { runOnSimulatedClock } from '../../helpers/simulated-clock.ts';
-import type { Recording } from './recording.ts';
+import { listGivenFindings, type Recording } from './recording.ts';
 
 /** A command saves counters for the next one, so each test gets a folder of its own. */
 export function isolateSavedState(): void {
@@ -70,10 +70,6 @@ async function loadReplayedInspections(state: StackState, { readings }: Recordin
   }
   return inspections;
 }
-
-/** The findings that a replay takes from the recording, because it cannot make them anew. */
-export const listGivenFindings = ({ probed }: Recording) =>
-  probed.reasons.filter(({ code }) => !code.endsWith('.entry-point-failed'));
 
 export async function replay(recording: Recording): Promise<Report> {
   const { snapshot, containers, probed } = recording;
