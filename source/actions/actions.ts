@@ -213,7 +213,7 @@ export async function checkPreconditions(
   if (currentPreview.refused !== null) throw new StackError('precondition.action-refused', currentPreview.refused);
   if (JSON.stringify(currentPreview) !== JSON.stringify(preview)) {
     updateProgress({ changedPreview: currentPreview });
-    const detail = currentPreview.effects[0] ?? 'review the action again';
+    const detail = currentPreview.effects.find((text) => !preview.effects.includes(text)) ?? 'review the action again';
     throw new StackError('precondition.stack-changed', `the stack has changed since the preview: ${detail}`);
   }
   if (!currentPreview.choices.some(({ id }) => id === choice))

@@ -56,6 +56,6 @@ export async function runAdvisedAction({ text }: PrintedFix, project: string, me
   const { loadActionCatalogue } = await import('../../source/actions/catalogue.ts');
   const { withActions } = await import('../helpers/action-driver.ts');
   const action = (await loadActionCatalogue()).find(({ label }) => text.includes(`"${label}"`));
-  const { progress } = await withActions(({ act }) => act(action?.id ?? text, { on: member }), project);
-  expect(progress.stage, progress.result ?? '').toBe('done');
+  const { preview, progress } = await withActions(({ act }) => act(action?.id ?? text, { on: member }), project);
+  expect(progress.stage, JSON.stringify({ preview, progress })).toBe('done');
 }
