@@ -155,7 +155,8 @@ export const commandRows: readonly Row[] = [
     finish: unlock,
     afterExit: unlock,
   }),
-  command('snapshot save --yes-remote', { shown: /Saves /, mayDiffer: ['statements', 'messages'] }),
+  // The project has an unlogged table, so it is stopped for the copy.
+  command('snapshot save --yes-remote', { shown: /Saves /, mayDiffer: serverRestart }),
   restore,
   {
     ...restore,
