@@ -83,8 +83,10 @@ function expectMeasured(report: DrillReport): void {
 }
 
 /** Expects one incident per system, in time order, with its cause and with times that match the drill's. */
-function expectIncidents(incidents: readonly Incident[], report: DrillReport, toleranceMs: number): void {
+function expectIncidents(recorded: readonly Incident[], report: DrillReport, toleranceMs: number): void {
   const injectedAt = Date.parse(report.injectedAt ?? '');
+  // The recording also covers the start of the observers, which can delay a member's answer on two cores.
+  const incidents = recorded.filter(({ to }) => to === null || to >= injectedAt);
   const killed = report.target.split(', ');
   expect(incidents.map(({ system }) => system).toSorted(), JSON.stringify(incidents)).toEqual([
     'etcd',
