@@ -105,6 +105,11 @@ function orderCluster(nodes: Nodes, hasKeys: boolean, leader: string | null): St
   const hasAllOf = (node: ReadableNode, other: StoredNode): boolean =>
     isReadable(other) && (includesWrites(node.data, other.data) || (hasKeys && succeeds(node.data, other.data)));
   const newest = readable.filter((node) => holders.every((other) => hasAllOf(node, other)));
+  // In synchronous mode, the keys name the members that may lead. The included stack's scripts check that they exist, and
+  // its `up` adds such a member if the profile has none.
+  const [source] = newest;
+  if (hasKeys && source?.startup.origin.isShipped && source.data.isSynchronous) return describeReturn(nodes, source);
+
   const first = newest.filter(willRun);
   if (first[0] !== undefined) return orderByProof(nodes, first, first[0], hasKeys);
 
@@ -142,8 +147,7 @@ function orderByProof(nodes: Nodes, first: Nodes, source: ReadableNode, hasKeys:
   const others = nodes.filter((node) => !first.includes(node));
   const isShipped = source.startup.origin.isShipped === true;
   const unordered = describeReturn(nodes, source);
-  // In synchronous mode, the keys name the members that may lead. The included stack's scripts check that they exist.
-  if (!others.some(willRun) || (hasKeys && isShipped && source.data.isSynchronous)) return unordered;
+  if (!others.some(willRun)) return unordered;
   if (!hasKeys && others.some(isRunning) && !first.some(isRunning)) return refuseRivals(others, source);
 
   const { overwritten } = unordered;
