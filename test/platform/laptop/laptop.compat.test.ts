@@ -44,6 +44,8 @@ test("up starts beside the user's own servers, and the screen shows the containe
   screen.press('z');
   await screen.waitFor((text) => /\bOK\b/.test(text) && /etcd1 .*healthy.* \d+M/.test(text), 60_000);
   screen.press('q');
+  await screen.waitFor(/z lists all/);
+  screen.press('q');
   expect((await screen.exit).code).toBe(0);
 });
 
