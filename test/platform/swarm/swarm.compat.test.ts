@@ -94,17 +94,18 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
     await expect(sh(a, 'paws-top down --swarm --volumes --yes')).rejects.toThrow('volumes on b');
   });
 
-  // Both kills share one wait for Swarm's restart delays.
-  test('killed tasks are replaced by Swarm alone, and reported as killed and then as the same member', async () => {
+  // Each paws-top polls through exec here, and two cores cannot carry a drill beside another observer.
+  test('a killed Patroni leader is replaced by Swarm alone', async () => {
+    await expectDrillToPass('patroni-leader-kill');
+    await expect.poll(countContainers, pollOptions).toEqual(['9', '4']);
+  });
+
+  test('a task that is killed on the other node is reported as killed and then as the same member', async () => {
     const [events, logs] = [onManager('events --follow'), onManager('logs redis2 --follow --tail 1')];
     await Promise.all([events.waitFor(/watching paws/, 60_000), logs.waitFor(/redis2 \|/, 60_000)]);
-    const killOnOtherNode = async (): Promise<void> => {
-      await events.waitFor(/patroni\d killed/, 90_000);
-      await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
-      await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
-      await logs.waitFor(/starting as replica/, 30_000);
-    };
-    await Promise.all([expectDrillToPass('patroni-leader-kill'), killOnOtherNode()]);
+    await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
+    await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
+    await logs.waitFor(/starting as replica/, 30_000);
     expect(events.screen().match(/docker +redis2 (killed|recreated|removed|appeared)/g)).toHaveLength(2);
     expect((await status(a, '--wait')).containers).toHaveLength(13);
     await expect.poll(countContainers, pollOptions).toEqual(['9', '4']);
