@@ -56,6 +56,11 @@ export async function runAdvisedAction({ text }: PrintedFix, project: string, me
   const { loadActionCatalogue } = await import('../../source/actions/catalogue.ts');
   const { withActions } = await import('../helpers/action-driver.ts');
   const action = (await loadActionCatalogue()).find(({ label }) => text.includes(`"${label}"`));
-  const { preview, progress } = await withActions(({ act }) => act(action?.id ?? text, { on: member }), project);
+  const { preview, progress } = await withActions(async ({ act }) => {
+    const confirm = () => act(action?.id ?? text, { on: member });
+    const first = await confirm();
+    // A broken member keeps changing its state. If that changes the preview, the dialog opens again.
+    return first.progress.changedPreview ? confirm() : first;
+  }, project);
   expect(progress.stage, JSON.stringify({ preview, progress })).toBe('done');
 }

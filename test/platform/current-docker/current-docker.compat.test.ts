@@ -73,20 +73,13 @@ test("the included stack ignores an HTTP proxy in Docker's configuration", { tim
   expect(variables).toContain('HTTP_PROXY=http://127.0.0.1:9');
 });
 
-test.each(projectTests)('%s passes', { timeout: timeoutMs }, async (file) => {
-  const vitest = join(root, 'node_modules/vitest/vitest.mjs');
-  const [command, ...args] = machine.inside(
-    process.execPath,
-    vitest,
-    'run',
-    '--root',
-    'test',
-    '--reporter',
-    'dot',
-    file,
-  );
+// One run builds paws-top once, and lets two files share the machine's two cores.
+test("the tests of users' own projects pass", { timeout: 2 * timeoutMs }, async () => {
+  const vitest = [process.execPath, join(root, 'node_modules/vitest/vitest.mjs')];
+  const [command, ...args] = machine.inside(...vitest, 'run', '--root', 'test', ...projectTests);
   // The machine shares /tmp with the host, whose test stacks keep their state there under the same names.
-  const env = { PAWS_TEST_SUITES: findSuiteOf(file), TMPDIR: '/var/tmp' };
-  const { code, stdout, stderr } = await runCli(args, { command, cwd: root, env, timeoutMs });
+  const env = { PAWS_TEST_SUITES: [...new Set(projectTests.map(findSuiteOf))].join(), TMPDIR: '/var/tmp' };
+  const { code, stdout, stderr } = await runCli(args, { command, cwd: root, env, timeoutMs: 2 * timeoutMs });
   expect(code, stdout + stderr).toBe(0);
+  for (const file of projectTests) expect(stdout).toContain(file);
 });
