@@ -172,6 +172,7 @@ export const reportedFaults: readonly ReportedFault[] = [
     ],
   },
   {
+    // The corpus has an older recording of this report, with no login at all. The included stack cannot repeat that.
     title: "etcd rejects Patroni's login",
     source: 'patroni/patroni#3581',
     breaks: 'writes',

@@ -199,16 +199,6 @@ test('an outdated member does not start without the newest one', async () => {
   expect(refusal).toContain('is on patroni2, which this change does not start');
 });
 
-test('an outdated member of the included stack starts alone only if the keys keep it from leading', async () => {
-  for (const name of ['stale', 'crashed'])
-    cpSync(join(folder, name), join(folder, `included-${name}`, 'var/lib/postgresql'), { recursive: true });
-  const shipped = { origin: { isShipped: true } };
-  const [stale, newest] = listPatroni(['included-stale', 'included-crashed'], shipped) as [StoredMember, StoredMember];
-  const members = [stale, { ...newest, isStarted: false }];
-  expect(await summarizeOrder([keptEtcd, ...members])).toEqual(unordered);
-  expect((await summarizeOrder([lostEtcd, ...members])).refusal).toContain('which this change does not start');
-});
-
 const scripted = { argv: ['/entrypoint.sh'], env: { PGDATA: '/var/lib/postgresql/data' } };
 
 test('data that an entry script keeps outside PGDATA is found in the mounts', async () => {

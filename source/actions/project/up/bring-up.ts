@@ -92,7 +92,8 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
 
 /**
  * The profile's members may be unable to elect a leader without members of an earlier profile, which are then started
- * temporarily. `before` finds those from the data in the volumes, and `after` by asking the started members.
+ * temporarily. `before` and the start order find those from the data in the volumes, and `after` by asking the started
+ * members.
  */
 async function startProfile(context: BringUpContext, services: readonly ComposeService[]): Promise<PrintablePlan> {
   const extraServiceFinder = await createExtraServiceFinder(context, services);
@@ -102,14 +103,24 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
   const paused = context.project.file.services.filter(({ name }) =>
     existing.some(({ container }) => container.service === name && container.state === 'paused'),
   );
-  const plan = await startServices(context, [
-    ...[...services, ...paused].map(({ name }) => name),
-    ...temporaryServices,
-  ]);
+  const first = [...[...services, ...paused].map(({ name }) => name), ...temporaryServices];
+  const lacking = extraServiceFinder === null ? [] : await findLackingServices(context, first);
+  const plan = await startServices(context, [...first, ...lacking]);
 
   const laterServices = (await extraServiceFinder?.after()) ?? [];
   if (laterServices.length > 0) await startServices(context, laterServices);
   return plan;
+}
+
+/** Returns the other services that have the newest data, and prints why they start. */
+async function findLackingServices(context: BringUpContext, services: readonly string[]): Promise<readonly string[]> {
+  const { facts } = await planProfileStart(context, services);
+  const lacking = context.project.file.services
+    .map(({ name }) => name)
+    .filter((name) => facts.order?.lacking.includes(name));
+  if (lacking.length > 0)
+    context.progress.note(`temporarily starting ${formatFullList(lacking)} as well, where the newest data is`);
+  return lacking;
 }
 
 /** Plans the start of the profile's services, or of the given ones. */

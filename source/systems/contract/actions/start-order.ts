@@ -60,6 +60,8 @@ export type StartOrder = {
   readonly doubts: readonly DataDoubt[];
   /** The members among which the user must choose, because the evidence does not show which has the newest data. */
   readonly candidates: readonly string[];
+  /** Members with the newest data that the change leaves out. Starting them too would answer the refusal. */
+  readonly lacking: readonly string[];
   /** The containers whose different data the start may overwrite. That data is first saved as an automatic snapshot. */
   readonly overwritten: readonly string[];
   /** Files with which a server could not start. They are deleted once that snapshot has them. */
@@ -76,6 +78,7 @@ export const anyOrder: StartOrder = {
   dangers: [],
   doubts: [],
   candidates: [],
+  lacking: [],
   overwritten: [],
   damagedFiles: [],
 };
@@ -113,6 +116,7 @@ export function mergeStartOrders(orders: readonly StartOrder[]): StartOrder {
     dangers: orders.flatMap(({ dangers }) => dangers),
     doubts: orders.flatMap(({ doubts }) => doubts),
     candidates: orders.flatMap(({ candidates }) => candidates),
+    lacking: orders.flatMap(({ lacking }) => lacking),
     overwritten: orders.flatMap(({ overwritten }) => overwritten),
     damagedFiles: orders.flatMap(({ damagedFiles }) => damagedFiles),
   };

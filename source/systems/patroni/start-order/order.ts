@@ -105,16 +105,16 @@ function orderCluster(nodes: Nodes, hasKeys: boolean, leader: string | null): St
   const hasAllOf = (node: ReadableNode, other: StoredNode): boolean =>
     isReadable(other) && (includesWrites(node.data, other.data) || (hasKeys && succeeds(node.data, other.data)));
   const newest = readable.filter((node) => holders.every((other) => hasAllOf(node, other)));
-  // In synchronous mode, the keys name the members that may lead. The included stack's scripts check that they exist, and
-  // its `up` adds such a member if the profile has none.
-  const [source] = newest;
-  if (hasKeys && source?.startup.origin.isShipped && source.data.isSynchronous) return describeReturn(nodes, source);
-
   const first = newest.filter(willRun);
   if (first[0] !== undefined) return orderByProof(nodes, first, first[0], hasKeys);
 
   const candidates = holders.map((node) => ({ name: node.name, holds: describeData(node) }));
-  return { ...askForLeader(explainDoubt(holders, newest), candidates), overwritten: listContainers(holders) };
+  const source = newest.find(({ data }) => data.isPrimary) ?? newest[0];
+  return {
+    ...askForLeader(explainDoubt(holders, newest), candidates),
+    lacking: source === undefined ? [] : [source.name],
+    overwritten: listContainers(holders),
+  };
 }
 
 function explainDoubt(holders: Nodes, newest: Nodes): string {
@@ -147,7 +147,8 @@ function orderByProof(nodes: Nodes, first: Nodes, source: ReadableNode, hasKeys:
   const others = nodes.filter((node) => !first.includes(node));
   const isShipped = source.startup.origin.isShipped === true;
   const unordered = describeReturn(nodes, source);
-  if (!others.some(willRun)) return unordered;
+  // In synchronous mode, the keys name the members that may lead. The included stack's scripts check that they exist.
+  if (!others.some(willRun) || (hasKeys && isShipped && source.data.isSynchronous)) return unordered;
   if (!hasKeys && others.some(isRunning) && !first.some(isRunning)) return refuseRivals(others, source);
 
   const { overwritten } = unordered;
