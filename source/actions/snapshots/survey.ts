@@ -68,7 +68,10 @@ export async function readServices(
 ): Promise<Project & Pick<Survey, 'images' | 'repository'>> {
   const project = await readProject(dependencies);
   const servers = project.services.filter(({ startup }) => needsOwnDirectory(startup));
-  const images = [...servers, ...project.services].flatMap(({ image }) => image?.id ?? []);
+  // With the containerd image store, a build can remove a container's image. Its name then stands for the new one.
+  const images = [...servers, ...project.services].flatMap(
+    ({ image, details }) => image?.id ?? details?.container.image ?? [],
+  );
   // The included stack's files are not the user's, whose branch is that of the current folder.
   const isShipped = project.services.some(({ startup }) => startup.origin.isShipped);
   return { ...project, images: [...new Set(images)], repository: isShipped ? process.cwd() : project.folder };
