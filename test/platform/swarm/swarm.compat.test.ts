@@ -105,7 +105,7 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
     await Promise.all([events.waitFor(/watching paws/, 60_000), logs.waitFor(/redis2 \|/, 60_000)]);
     await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
     await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
-    await logs.waitFor(/starting as replica/, 30_000);
+    await logs.waitFor(/start: joining redis\d/, 30_000);
     expect(events.screen().match(/docker +redis2 (killed|recreated|removed|appeared)/g)).toHaveLength(2);
     expect((await status(a, '--wait')).containers).toHaveLength(13);
     await expect.poll(countContainers, pollOptions).toEqual(['9', '4']);
