@@ -186,6 +186,9 @@ test.concurrent('after a crash, the minimal profile has the data written by memb
   const watcher = watchStack();
   await write(await watcher.waitForReport(hasLeadersOutsideMinimal).finally(watcher.stop), '1-without');
   await Promise.all((await runningIds()).map((id) => docker.getContainer(id).kill()));
+  const dryRun = await runCli(['up', 'minimal', '--dry-run', ...projectArgs]);
+  expect(dryRun.code, dryRun.stderr).toBe(0);
+  expect(dryRun.stdout + dryRun.stderr).toMatch(/Starts [^.]*patroni[23]/);
   await expectNoDataLoss(['0-before', '1-without']);
 });
 

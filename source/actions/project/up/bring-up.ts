@@ -103,38 +103,34 @@ async function startProfile(context: BringUpContext, services: readonly ComposeS
   const paused = context.project.file.services.filter(({ name }) =>
     existing.some(({ container }) => container.service === name && container.state === 'paused'),
   );
-  const first = [...[...services, ...paused].map(({ name }) => name), ...temporaryServices];
-  const lacking = extraServiceFinder === null ? [] : await findLackingServices(context, first);
-  const plan = await startServices(context, [...first, ...lacking]);
+  const plan = await startServices(context, [
+    ...[...services, ...paused].map(({ name }) => name),
+    ...temporaryServices,
+  ]);
 
   const laterServices = (await extraServiceFinder?.after()) ?? [];
   if (laterServices.length > 0) await startServices(context, laterServices);
   return plan;
 }
 
-/** Returns the other services that have the newest data, and prints why they start. */
-async function findLackingServices(context: BringUpContext, services: readonly string[]): Promise<readonly string[]> {
-  const { facts } = await planProfileStart(context, services);
-  const lacking = context.project.file.services
-    .map(({ name }) => name)
-    .filter((name) => facts.order?.lacking.includes(name));
-  if (lacking.length > 0)
-    context.progress.note(`temporarily starting ${formatFullList(lacking)} as well, where the newest data is`);
-  return lacking;
-}
-
-/** Plans the start of the profile's services, or of the given ones. */
-export function planProfileStart(
+/** Plans the start of the profile's services, or of the given ones, and of any other member that alone has the newest data. */
+export async function planProfileStart(
   context: ProfileStart,
   services: readonly string[] = requestProfile(context).services,
 ): Promise<PreparedChange> {
-  return prepareChange(toProjectEngine(context), context.project, { ...requestProfile(context), services });
+  const plan = (names: readonly string[]): Promise<PreparedChange> =>
+    prepareChange(toProjectEngine(context), context.project, { ...requestProfile(context), services: names });
+  const change = await plan(services);
+  const lacking = context.project.file.services.filter(({ name }) => change.facts.order?.lacking.includes(name));
+  return lacking.length === 0 ? change : plan([...services, ...lacking.map(({ name }) => name)]);
 }
 
 /** Plans the start of these services, has it confirmed or guarded, and runs it. Returns the plan that was confirmed. */
 async function startServices(context: BringUpContext, services: readonly string[]): Promise<PrintablePlan> {
   const { project, progress, signal, review } = context;
   const planned = await planProfileStart(context, services);
+  const added = (planned.request.services ?? []).filter((name) => !services.includes(name));
+  if (added.length > 0) progress.note(`the newest data is on ${formatFullList(added)}, which starts temporarily`);
   const change = (await review?.(planned)) ?? planned;
 
   progress.step('start');
