@@ -104,7 +104,9 @@ describe('the included stack on two nodes', { timeout: 400_000 }, () => {
     const [events, logs] = [onManager('events --follow'), onManager('logs redis2 --follow --tail 1')];
     await Promise.all([events.waitFor(/watching paws/, 60_000), logs.waitFor(/redis2 \|/, 60_000)]);
     await b.sh('docker kill $(docker ps --quiet --filter name=redis2)');
-    await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis degraded → ok/s, 90_000);
+    // The verdict can be unknown in between, while the tunnel to the new container opens. The incident spans that.
+    await events.waitFor(/redis2 killed \(exit 137\).*redis2 recreated.*redis \w+ → ok/s, 90_000);
+    await events.waitFor(/incident redis2 killed → redundant/, 30_000);
     await logs.waitFor(/start: joining redis\d/, 30_000);
     expect(events.screen().match(/docker +redis2 (killed|recreated|removed|appeared)/g)).toHaveLength(2);
     expect((await status(a, '--wait')).containers).toHaveLength(13);
