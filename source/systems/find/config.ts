@@ -127,11 +127,9 @@ async function addListeningPorts(
   discovery: DiscoveryRules,
   config: MemberConfig,
 ): Promise<MemberConfig> {
-  const { container, origin, pid, ports } = details;
-  // Listing ports can require an exec in the container. Skip it if the included stack publishes the default port.
-  const isShippedDefaultPort =
-    origin.isShipped && ports.some(({ port, hostPort }) => port === discovery.port && hostPort);
-  if (pid === null || isShippedDefaultPort) return config;
+  const { container, origin, pid } = details;
+  // The included stack uses the default ports. A listing would mislead, because its start scripts listen on others first.
+  if (pid === null || origin.isShipped) return config;
 
   const isPortUnknown = discovery.listenConfig(config)?.port === null;
   if (!isPortUnknown) {

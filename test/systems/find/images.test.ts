@@ -20,6 +20,7 @@ type Given = {
   readonly process?: string;
   readonly processEnv?: string;
   readonly listening?: readonly number[];
+  readonly isShipped?: boolean;
 };
 
 const entrypoint = 'docker-entrypoint.sh';
@@ -27,7 +28,8 @@ const entrypoint = 'docker-entrypoint.sh';
 async function discover(given: Given): Promise<{ access: MemberAccess; details: ContainerDetails }> {
   const { image, argv, env = {}, files = {}, process, processEnv, listening = [] } = given;
   const processes = process === undefined ? [] : [{ owner: '0:0', argv: process.split(' ') }];
-  const details = containerWith({ container: { image }, argv, env, workingDirectory: '/data', processes });
+  const origin = { isShipped: given.isShipped };
+  const details = containerWith({ container: { image }, argv, env, workingDirectory: '/data', processes, origin });
   const engine: Platform = {
     ...(await fakeEngine([]).connect()),
     async readFile(_id, path) {
@@ -190,4 +192,10 @@ test.each([
   const given = { args: ['/p.ini'], env: {} };
   const file = await pgbouncerDiscovery.readConfigFile(given, async (path) => (path === '/users' ? users : ini));
   expect(pgbouncerDiscovery.listenConfig({ ...given, file }) !== null).toBe(canBeQueried);
+});
+
+test("the port of the included Patroni's start script is not taken for its API", async () => {
+  const starting = { image: 'paws-top/patroni', argv: ['/etc/patroni/start'], env: { PATRONI_NAME: 'patroni2' } };
+  const { access } = await discover({ ...starting, listening: [8007], isShipped: true });
+  expect(access.endpoint?.port).toBe(8008);
 });
