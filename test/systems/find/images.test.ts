@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
+import { buildContextHashLabel } from '../../../source/platform/compose/shipped.ts';
 import type { ContainerDetails } from '../../../source/platform/container.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
 import { discoverTopology } from '../../../source/systems/find/discovery.ts';
@@ -20,16 +21,15 @@ type Given = {
   readonly process?: string;
   readonly processEnv?: string;
   readonly listening?: readonly number[];
-  readonly isShipped?: boolean;
+  readonly labels?: Readonly<Record<string, string>>;
 };
 
 const entrypoint = 'docker-entrypoint.sh';
 
 async function discover(given: Given): Promise<{ access: MemberAccess; details: ContainerDetails }> {
-  const { image, argv, env = {}, files = {}, process, processEnv, listening = [] } = given;
+  const { image, argv, env = {}, files = {}, process, processEnv, listening = [], labels = {} } = given;
   const processes = process === undefined ? [] : [{ owner: '0:0', argv: process.split(' ') }];
-  const origin = { isShipped: given.isShipped };
-  const details = containerWith({ container: { image }, argv, env, workingDirectory: '/data', processes, origin });
+  const details = containerWith({ container: { image }, argv, env, workingDirectory: '/data', processes, labels });
   const engine: Platform = {
     ...(await fakeEngine([]).connect()),
     async readFile(_id, path) {
@@ -196,6 +196,7 @@ test.each([
 
 test("the port of the included Patroni's start script is not taken for its API", async () => {
   const starting = { image: 'paws-top/patroni', argv: ['/etc/patroni/start'], env: { PATRONI_NAME: 'patroni2' } };
-  const { access } = await discover({ ...starting, listening: [8007], isShipped: true });
+  const labels = { 'paws-top.system': 'patroni', [buildContextHashLabel]: 'abc' };
+  const { access } = await discover({ ...starting, labels, listening: [8007] });
   expect(access.endpoint?.port).toBe(8008);
 });
