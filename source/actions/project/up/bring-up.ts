@@ -167,7 +167,7 @@ async function startServices(context: BringUpContext, services: readonly string[
     isReversible,
     onReverted: note,
   });
-  progress.done(await countContainers(context, services));
+  progress.done(await countContainers(context, [...services, ...added]));
   return change.plan;
 }
 
