@@ -128,7 +128,7 @@ async function addListeningPorts(
   config: MemberConfig,
 ): Promise<MemberConfig> {
   const { container, origin, pid } = details;
-  // The included stack uses the default ports. A listing would mislead, because its start scripts listen on others first.
+  // The included stack uses the default ports. Before Patroni runs, its start script listens on one that is not the API's.
   if (pid === null || origin.isShipped) return config;
 
   const isPortUnknown = discovery.listenConfig(config)?.port === null;
