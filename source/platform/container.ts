@@ -128,6 +128,8 @@ export type ContainerOrigin = {
   readonly isShipped?: boolean;
   /** The container is a console or a one-time job, and not part of its stack. */
   readonly isOneOff?: boolean;
+  /** It is the one-off container in which Compose runs a `pre_start` hook of its service. */
+  readonly isHookRunner?: true;
   /** An orchestrator replaces it with a new container of the same name, instead of starting it again. */
   readonly isReplaceable?: boolean;
   /** Its project is a namespace, which the user has selected with the platform. */

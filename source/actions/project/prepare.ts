@@ -101,6 +101,7 @@ export async function prepareChange(
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
     ...describeProject(launch, profiles, version),
+    hookRunners: all.filter(({ origin }) => origin.isHookRunner).map(({ container }) => container.name),
     warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
     services: services.map((service) => ({
       ...recovery.describe(service),

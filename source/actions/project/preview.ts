@@ -168,8 +168,10 @@ function findSideEffect(draft: Draft, steps: ComposeSteps): string | null {
     );
   const mayStop = (service: ServiceFacts): boolean =>
     replacesResource(steps) || !isUp(service) || selection.open.has(service) || selection.restarted.has(service);
+  // Since 5.6, the dry run lists the old runners that Compose removes before a hook runs (pkg/compose/reconcile.go).
+  const removed = steps.removed.filter((container) => !facts.hookRunners?.includes(container));
   const unplanned = [
-    ...listUnplanned([...steps.created, ...steps.removed], (service) => getsContainer(draft, service)),
+    ...listUnplanned([...steps.created, ...removed], (service) => getsContainer(draft, service)),
     ...listUnplanned(steps.replaced, (service) => selection.open.has(service)),
     ...listUnplanned(steps.stopped, mayStop),
   ];

@@ -127,6 +127,8 @@ export type ProjectFacts = {
   readonly services: readonly ServiceFacts[];
   /** The containers whose services the files no longer define. */
   readonly orphans: readonly Pick<PlannedChange, 'container' | 'service'>[];
+  /** The containers of `pre_start` hooks that have failed or have yet to run. Compose removes them as it sees fit. */
+  readonly hookRunners?: readonly string[];
   /** The active profiles that COMPOSE_PROFILES does not name. */
   readonly profilesByHand: readonly string[];
   /** The profiles that were taken out of COMPOSE_PROFILES, and still have containers. */

@@ -166,11 +166,21 @@ export function projectFromLabels(labels: Labels): string | null {
 /** Label on every helper container; its value is the project name. */
 export const helperContainerLabel = 'paws-top.helper';
 
+/**
+ * Compose runs a `pre_start` hook in a container that has the service's labels and volumes, but no number, hash or
+ * folder. It keeps one that has failed (docker/compose, pkg/compose/pre_start.go).
+ */
+const isHookRunner = (labels: Labels): boolean => Boolean(labels['com.docker.compose.hook']);
+
 export const originFromLabels = (labels: Labels): ContainerOrigin => ({
   system: labels[systemLabel],
   // Both labels are checked, since other stacks may use either one.
   isShipped: labels[systemLabel] !== undefined && labels[buildContextHashLabel] !== undefined,
-  isOneOff: labels['com.docker.compose.oneoff']?.toLowerCase() === 'true' || labels[helperContainerLabel] !== undefined,
+  isOneOff:
+    labels['com.docker.compose.oneoff']?.toLowerCase() === 'true' ||
+    labels[helperContainerLabel] !== undefined ||
+    isHookRunner(labels),
+  ...(isHookRunner(labels) && { isHookRunner: true }),
   isReplaceable: labels['com.docker.swarm.task.name'] !== undefined,
   replicaNumber: labels['com.docker.compose.container-number'],
   folder: labels['com.docker.compose.project.working_dir'],
@@ -185,10 +195,12 @@ function serviceFromLabels(labels: Labels): string | null {
 
 /**
  * The project label proves nothing, because `docker run` copies it from an image that Compose has built. So this tests
- * the container's number, or the one-off label, since Compose 5 gives a one-off container no number.
+ * the container's number, or the label of a one-off container or a hook's runner, to which Compose 5 gives no number.
  */
 const isCreatedByCompose = (labels: Labels): boolean =>
-  labels['com.docker.compose.container-number'] !== undefined || labels['com.docker.compose.oneoff'] === 'True';
+  labels['com.docker.compose.container-number'] !== undefined ||
+  labels['com.docker.compose.oneoff'] === 'True' ||
+  isHookRunner(labels);
 
 /** Keeps Docker's states and translates Podman's (libpod/define/containerstate.go). */
 function toState(status: string): ContainerState {

@@ -223,6 +223,17 @@ test.each([
   expect(summarise(await plan(services, { replaces: 'changed' }, dryRun))).toBe(expected);
 });
 
+test.each([
+  ['the runner of a failed hook', ['shop-web-pre_start-0'], 'replace web-1'],
+  ['a container that only has such a name', [], 'precondition.side-effect'],
+])('if Compose would also remove %s', async (_, hookRunners, expected) => {
+  const facts = { ...projectWith([serviceWith('web', ['created'], edited)]), hookRunners };
+  const request = { services: null, starts: 'all', replaces: 'changed' } as const;
+  const output = ' Container shop-web-1 Recreate \n Container shop-web-pre_start-0 Removing ';
+  const dryRun: DryRun = async () => ({ hasSucceeded: true, output });
+  expect(summarise(await planProjectChange(facts, request, dryRun))).toBe(expected);
+});
+
 test('planning runs no provider', async () => {
   const services = [serviceWith('cloud', [], { isProvider: true }), serviceWith('web', [], needs('cloud'))];
   expect(summarise(await plan(services, {}, () => Promise.reject(new Error('the provider would run'))))).toBe(

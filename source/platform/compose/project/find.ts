@@ -38,7 +38,7 @@ export async function findComposeProject(query: ProjectQuery): Promise<ComposePr
   return { ...loaded, explicit: selection.explicit, notices: await listNotices(selection, query) };
 }
 
-/** Leaves out other projects, and the containers of `docker compose run`. */
+/** Leaves out other projects, and the containers of `docker compose run` and of hooks. */
 export const listServiceContainers = <Listed extends ContainerSummary>(
   all: readonly Listed[],
   project: string,
