@@ -84,7 +84,7 @@ describe.each(commits)('written by %s', (commit) => {
 
 const stateOf = (commit: string) => ({ XDG_STATE_HOME: join(releases, commit, 'state') });
 
-test.each(['53f9495', '0a3201f', '9e1332c'])(
+test.each(['53f9495', '0a3201f', '9e1332c', 'b567347'])(
   "a project's last start, as %s stored it, has its files, its scale, its shell's variable and its job's exit",
   (commit) => {
     const lastStart = readLastStart(stateOf(commit), 'package-books');
@@ -96,14 +96,18 @@ test.each(['53f9495', '0a3201f', '9e1332c'])(
   },
 );
 
-test.each(['0a3201f', '9e1332c'])('the cleanup that a killed %s left in the journal opens', async (commit) => {
-  const journal = openJournal({ env: stateOf(commit), project, section: 'cleanups' });
-  expect(await journal.list()).toMatchObject({ entries: [{ undo: [{ op: 'remove-heartbeat' }] }], unreadable: [] });
-});
+test.each(['0a3201f', '9e1332c', 'b567347'])(
+  'the cleanup that a killed %s left in the journal opens',
+  async (commit) => {
+    const journal = openJournal({ env: stateOf(commit), project, section: 'cleanups' });
+    expect(await journal.list()).toMatchObject({ entries: [{ undo: [{ op: 'remove-heartbeat' }] }], unreadable: [] });
+  },
+);
 
 test.each([
   ['0a3201f', 1_799_090_914_271],
   ['9e1332c', 1_799_174_075_607],
+  ['b567347', 1_799_506_697_231],
 ])("a removed server's last run, as %s stored it, says how it kept its data", async (commit, startedAt) => {
   const previous = process.env.XDG_STATE_HOME;
   vi.stubEnv('XDG_STATE_HOME', stateOf(commit).XDG_STATE_HOME);
@@ -114,16 +118,19 @@ test.each([
   expect(lastRun).toMatchObject({ wasAppendOnly: false, startedAt });
 });
 
-test('the answers about a file and a certificate that 9e1332c stored are found again', async () => {
-  const subjects = [
-    { kind: 'file', name: '/srv/bookshop/.paws-top.yaml' },
-    { kind: 'certificate', name: '127.0.0.1:26380' },
-  ] as const;
-  for (const subject of subjects) {
-    const answer = await readAnswer(stateOf('9e1332c'), subject);
-    expect(answer).toMatchObject({ ...subject, isAllowed: true, digests: [expect.any(String)] });
-  }
-});
+test.each(['9e1332c', 'b567347'])(
+  'the answers about a file and a certificate that %s stored are found',
+  async (commit) => {
+    const subjects = [
+      { kind: 'file', name: '/srv/bookshop/.paws-top.yaml' },
+      { kind: 'certificate', name: '127.0.0.1:26380' },
+    ] as const;
+    for (const subject of subjects) {
+      const answer = await readAnswer(stateOf(commit), subject);
+      expect(answer).toMatchObject({ ...subject, isAllowed: true, digests: [expect.any(String)] });
+    }
+  },
+);
 
 test('the answers about jobs that 9e1332c stored are found again', async () => {
   const file = { services: [{ name: 'migrate' }, { name: 'seed' }] };
