@@ -10,6 +10,7 @@ import type {
   ActionContext,
   ActionController,
   ActionDependencies,
+  ActionPreview,
   ActionProgress,
 } from '../systems/contract/actions/types.ts';
 import { OutputError } from './project/progress.ts';
@@ -208,10 +209,10 @@ export async function checkPreconditions(
     if (why !== null) throw new StackError('precondition.action-unavailable', `${target.name}: ${why}`);
   }
 
-  // The user confirmed the earlier preview, so the action may run only if a new one is identical.
+  // The user confirmed the earlier preview, so the action may run only if a new one is equivalent.
   const currentPreview = await action.preview(context);
   if (currentPreview.refused !== null) throw new StackError('precondition.action-refused', currentPreview.refused);
-  if (JSON.stringify(currentPreview) !== JSON.stringify(preview)) {
+  if (identifyPlan(currentPreview) !== identifyPlan(preview)) {
     updateProgress({ changedPreview: currentPreview });
     const detail = currentPreview.effects.find((text) => !preview.effects.includes(text)) ?? 'review the action again';
     throw new StackError('precondition.stack-changed', `the stack has changed since the preview: ${detail}`);
@@ -220,6 +221,8 @@ export async function checkPreconditions(
     throw new StackError('internal', `unknown choice "${choice}"`);
   return context;
 }
+
+const identifyPlan = ({ measurements: _, ...plan }: ActionPreview): string => JSON.stringify(plan);
 
 const findChosenCommands = ({ preview, choice }: StartOptions): readonly string[] | undefined =>
   preview.choices.find(({ id }) => id === choice)?.commands;

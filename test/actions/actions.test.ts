@@ -131,6 +131,19 @@ test('an action sends nothing and reports it if the leader changed since the pre
   expect(timeline).toEqual([expect.stringMatching(/^action\.not-started info /)]);
 });
 
+test('an action runs if only a measurement has changed since the preview', async () => {
+  const { actions, action, release, start } = setUpAction();
+  let sessions = 0;
+  const measure = () => [`It has ${++sessions} sessions now.`];
+  Object.assign(action, {
+    preview: async () => createActionPreview({ effects: [], measurements: measure(), commands: [] }),
+  });
+  release.resolve('succeeded');
+  await start();
+  expect(await waitForEnd(actions)).toMatchObject({ stage: 'done' });
+  expect(sessions).toBe(2);
+});
+
 test('an action is checked against a new poll, because the last one may be older than the preview', async () => {
   const { actions, action, world, release } = setUpAction();
   const current = healthySnapshot({}, { patroniLeader: 'patroni3', syncStandbys: ['patroni1'] });

@@ -212,9 +212,9 @@ export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string
       const answer = action.id === 'patroni.edit' ? 'max_connections = 60' : '/a-file';
       const input = action.prompt === null ? '' : answer;
       const previewLines = await action.preview({ ...worked.runContext([target]), input }).then(
-        ({ effects, commands, diff, choices, refused }) => [
+        ({ effects, measurements = [], commands, diff, choices, refused }) => [
           ...(refused === null ? [] : [`unavailable: ${refused}`]),
-          ...effects.map((text) => `- ${text}`),
+          ...[...effects, ...measurements].map((text) => `- ${text}`),
           ...commands.map((text) => `$ ${text}`),
           ...diff.map(({ sign, text }) => `${sign} ${text}`),
           ...choices.map(({ id, label }) => `› ${id}: ${label}`),

@@ -21,11 +21,18 @@ const listed = (ids: readonly string[]) => ids.map((Id) => ({ Id, Names: [`/${Id
 const inspected = (ids: readonly string[], rest: object = {}) =>
   Object.fromEntries(ids.map((Id) => [`/containers/${Id}/json`, { Id, Name: `/${Id}`, ...rest }]));
 
-test('lists 300 containers', async () => {
+test('lists 300 containers by name, in whatever order the engine answers', async () => {
   const ids = Array.from({ length: 300 }, (_, at) => `c${at}`);
-  const engine = await connected({ '/containers/json': listed(ids), ...inspected(ids) });
+  const engine = await connected({ '/containers/json': listed(ids.toReversed()), ...inspected(ids) });
   const names = (await engine.list()).map(({ container }) => container.name);
-  expect(names.toSorted()).toEqual(ids.toSorted());
+  expect(names).toEqual(ids);
+  engine.close();
+});
+
+test('lists the volumes by name', async () => {
+  const engine = await connected({ '/volumes': { Volumes: ['b', 'c', 'a'].map((Name) => ({ Name })) } });
+  const volumes = await (await engine.openVolumes?.())?.list();
+  expect(volumes?.map(({ name }) => name)).toEqual(['a', 'b', 'c']);
   engine.close();
 });
 

@@ -18,7 +18,7 @@ export async function listProjectVolumes(cli: RunSubprocess, project: string): P
   // Podman's `volume ls` cannot print individual labels, so use `volume inspect`.
   const format = '{{index .Labels "com.docker.compose.volume"}} {{.Name}}';
   const namesByKey = new Map<string, string>();
-  for (const line of await runVolumeCommand('inspect', '--format', format, ...names)) {
+  for (const line of await runVolumeCommand('inspect', '--format', format, ...names.toSorted())) {
     const [key, name] = line.split(' ');
     if (key && name) namesByKey.set(key, name);
   }

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
 import { recordRoundTrip } from '../../base/timeout-multiplier.ts';
+import { compareByName } from '../../base/topology.ts';
 import type {
   ContainerDetails,
   ContainerEvent,
@@ -147,7 +148,8 @@ class ContainerReader {
 
     await Promise.all(Array.from({ length: maxConcurrentInspects }, worker));
     this.#lastListedById = new Map(containers.map((details) => [details.container.id, details]));
-    return containers;
+    // The answers arrive in any order, and two plans for an unchanged stack must name its containers alike.
+    return containers.sort((a, b) => compareByName(a.container, b.container));
   }
 
   async logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream> {

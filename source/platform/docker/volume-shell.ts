@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { ignoreError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
+import { compareByName } from '../../base/topology.ts';
 import { waitUntil } from '../../base/wait.ts';
 import { demuxExecStream } from '../demux.ts';
 import { isNotFoundError } from '../platform.ts';
@@ -23,13 +24,15 @@ type VolumeResponse = { Name: string; Driver: string; Options?: Strings; Labels?
 export const createVolumeAccess = (docker: Docker): VolumeAccess => ({
   async list() {
     const response = await getJson(docker, { operation: 'list volumes', path: '/volumes', timeoutMs });
-    return ((response as { Volumes?: readonly VolumeResponse[] | null }).Volumes ?? []).map((volume) => ({
+    const volumes = ((response as { Volumes?: readonly VolumeResponse[] | null }).Volumes ?? []).map((volume) => ({
       name: volume.Name,
       project: volume.Labels?.['com.docker.compose.project'],
       driver: volume.Driver,
       options: volume.Options ?? {},
       labels: volume.Labels ?? {},
     }));
+    // The engine's order changes between responses.
+    return volumes.sort(compareByName);
   },
   async remove(name) {
     const path = `/volumes/${encodeURIComponent(name)}`;

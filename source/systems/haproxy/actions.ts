@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { formatList, sanitizeLine } from '../../base/format.ts';
+import { formatList, plural, sanitizeLine } from '../../base/format.ts';
 import type { StackState } from '../../model/view.ts';
 import type { SystemOperations } from '../contract/actions/operations.ts';
 import { createActionPreview, refusedPreview } from '../contract/actions/preview.ts';
@@ -24,7 +24,7 @@ type AdminActionSpec = {
   readonly description: string;
   /** The state that the action puts the server into. */
   readonly state: AdminState;
-  readonly effect: (server: string, sessions: number) => string;
+  readonly effect: (server: string) => string;
   /** The message after the change, worded to follow the server's name. */
   readonly result: string;
 };
@@ -35,8 +35,7 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
     label: 'Drain server',
     description: 'Stops sending new sessions to a server; its open sessions continue.',
     state: 'drain',
-    effect: (server, sessions) =>
-      `${server} gets no new sessions. Open sessions (${sessions} now) continue until they end.`,
+    effect: (server) => `${server} gets no new sessions. Open sessions continue until they end.`,
     result: 'gets no new sessions',
   },
   {
@@ -44,8 +43,8 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
     label: 'Disable server',
     description: 'Puts a server into maintenance mode, with no new sessions and no health checks.',
     state: 'maint',
-    effect: (server, sessions) =>
-      `${server} gets no new sessions, even if it is healthy. Open sessions (${sessions} now) are closed only if HAProxy is configured to close them.`,
+    effect: (server) =>
+      `${server} gets no new sessions, even if it is healthy. Open sessions are closed only if HAProxy is configured to close them.`,
     result: 'is in maintenance',
   },
   {
@@ -128,7 +127,8 @@ const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
       );
     }
     return createActionPreview({
-      effects: [spec.effect(sanitizeLine(nameOf(entry)), entry.server.sessions)],
+      effects: [spec.effect(sanitizeLine(nameOf(entry)))],
+      measurements: spec.state === 'ready' ? [] : [`It has ${plural(entry.server.sessions, 'open session')} now.`],
       commands: adminActionsForState(entry.server, spec.state).map((action) => {
         const form = encodeAdminForm(serverNameOf(entry), action);
         return `POST ${sanitizeLine(form)}   # to the HAProxy stats page`;

@@ -99,7 +99,7 @@ const pgbouncerActions: readonly Action[] = [
 
       const clients = status.pools.reduce((sum, pool) => sum + pool.clients, 0);
       const effects = [
-        `Clients (${clients} now) stay connected and wait until PgBouncer is resumed; clients that wait too long get an error (query_wait_timeout).`,
+        'Clients stay connected and wait until PgBouncer is resumed; clients that wait too long get an error (query_wait_timeout).',
         `The pause is rolled back if open transactions do not end within ${pauseTimeoutMs / 1_000} s.`,
       ];
       if (status.isGlobalPauseUnknown)
@@ -109,6 +109,7 @@ const pgbouncerActions: readonly Action[] = [
 
       return createActionPreview({
         effects,
+        measurements: [`It has ${plural(clients, 'client')} now.`],
         commands: scopesToPause(status).map((scope) => sanitizeLine(formatPauseCommand('PAUSE', scope))),
         choices: [{ id: 'go', label: 'pause' }],
       });

@@ -50,7 +50,7 @@ const diffBullets = { '+': span('+ ', 'good'), '-': span('- ', 'bad'), ' ': span
 type PlanProps = ActionPreview & { readonly danger: DangerLevel; readonly skipped: readonly string[] };
 
 /** Shows what an action will do. An effect that is already shown as a loss or as a row of the table is not repeated. */
-const Plan = ({ effects, losses = [], isQuestion, table, diff, danger, skipped }: PlanProps) => (
+const Plan = ({ effects, losses = [], measurements = [], isQuestion, table, diff, danger, skipped }: PlanProps) => (
   <>
     <Paragraphs bullet={bullets.warning}>{skipped}</Paragraphs>
     <Paragraphs bullet={danger === 'destroys' ? bullets.error : bullets.warning} style="strong">
@@ -60,6 +60,7 @@ const Plan = ({ effects, losses = [], isQuestion, table, diff, danger, skipped }
     <Paragraphs bullet={table || isQuestion ? bullets.note : dangerBullets[danger]}>
       {effects.filter((text) => !losses.includes(text) && !table?.sentences.includes(text))}
     </Paragraphs>
+    <Paragraphs bullet={bullets.note}>{measurements}</Paragraphs>
     {diff.map(({ sign, text }, index) => (
       // biome-ignore lint/suspicious/noArrayIndexKey: texts may repeat, and have no state
       <Paragraphs key={index} bullet={diffBullets[sign]} style={sign === ' ' ? 'faint' : 'strong'}>

@@ -37,19 +37,19 @@ test('no profile is offered when nothing is running', () => {
   expect(reasonFor('profile.minimal', allPaused)).toContain('not running');
 });
 
-test('a new sample of memory changes the preview of the next dialog, but not of the open one', async () => {
+test('a new sample of memory changes only the measurements of a preview', async () => {
   const { access } = await fakePatroni({ config: { ttl: 20 } });
   const parts = { access, composeFile: file, containers: fullStack() };
   const { dependencies, runContext } = fakeActionDependencies(healthySnapshot(), parts);
   const { snapshot, report } = stateFromSnapshot(healthySnapshot());
-  function previewWith(memoryBytes: number, targets: (typeof stack)[]) {
+  function previewWith(memoryBytes: number) {
     const containers = report.containers.map((row) => ({ ...row, memoryBytes }));
     const stackState = () => ({ snapshot, report: { ...report, containers } });
-    return actions[0]?.preview({ ...runContext(targets), dependencies: { ...dependencies, stackState } });
+    return actions[0]?.preview({ ...runContext([stack]), dependencies: { ...dependencies, stackState } });
   }
 
-  const openDialog = [stack];
-  const first = await previewWith(10e6, openDialog);
-  expect(await previewWith(90e6, openDialog)).toEqual(first);
-  expect(await previewWith(90e6, [stack])).not.toEqual(first);
+  const first = await previewWith(10e6);
+  const second = await previewWith(90e6);
+  expect(second?.measurements).not.toEqual(first?.measurements);
+  expect({ ...second, measurements: [] }).toEqual({ ...first, measurements: [] });
 });

@@ -195,7 +195,9 @@ test('memory needs come from measurements or else limits, and removed services f
     availableBytes: 4_096 * MiB,
   });
   const tight = planProfile({ ...up, savedMemoryUsage, availableBytes: 100 * MiB }, 'full');
-  expect(tight.effects).toContainEqual(expect.stringMatching(/210M.*100M/));
+  expect(tight.effects).toContainEqual(expect.stringMatching(/210M.*more than/));
+  const tighter = planProfile({ ...up, savedMemoryUsage, availableBytes: 90 * MiB }, 'full');
+  expect(tighter.effects).toEqual(tight.effects);
   const backend = full().containers.find(({ service }) => service === 'backend')?.usage.value?.memoryBytes;
   const down = planProfile(factsOf(h.healthySnapshot({ profile: 'backend' })), 'minimal').memory;
   expect(down).toMatchObject({ needsBytes: 0, freesBytes: backend, measured: true });

@@ -73,9 +73,6 @@ function createProfileAction(
   name: string,
   findRequest: (dependencies: ActionDependencies) => Promise<ProfileRequest>,
 ): Omit<Action, 'description' | 'unavailable'> {
-  // An action runs only if a new preview equals the confirmed one. Memory figures change all the time, so a dialog keeps
-  // those of its first plan.
-  const firstMemoryEstimates = createPlanStore(async (_, { memory }: ProfilePlan) => memory);
   // `renew` makes a new plan for each preview, and `get` returns the plan that the last preview showed.
   const plans = createPlanStore(async ({ dependencies }, _: null) => {
     const request = await findRequest(dependencies);
@@ -102,8 +99,7 @@ function createProfileAction(
     },
     async preview(context) {
       const { plan, label } = await plans.renew(context, null);
-      const memory = await firstMemoryEstimates.get(context, plan);
-      return toPreview({ ...plan, memory }, label);
+      return toPreview(plan, label);
     },
     async run(running) {
       const { dependencies, log, signal, showOutput = () => {}, isAccepted } = running;
@@ -122,7 +118,7 @@ function createProfileAction(
   };
 }
 
-/** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
+/** Converts a plan to a dialog preview. Equivalent plans produce equivalent previews. */
 function toPreview(
   { steps, effects, dialog, unknown: unpredictableEffects, missing: blockers, memory, changesMembers }: ProfilePlan,
   label: string,
@@ -131,14 +127,15 @@ function toPreview(
   const available = availableBytes === null ? '' : `; this machine has ${formatBytes(availableBytes)} available`;
   const qualifier = measured ? '' : 'up to ';
 
-  const memoryEffects: string[] = [];
-  if (needsBytes > 0) memoryEffects.push(`needs ${qualifier}${formatBytes(needsBytes)} of memory${available}`);
-  if (freesBytes > 0) memoryEffects.push(`frees ${formatBytes(freesBytes)} of memory`);
+  const measurements: string[] = [];
+  if (needsBytes > 0) measurements.push(`needs ${qualifier}${formatBytes(needsBytes)} of memory${available}`);
+  if (freesBytes > 0) measurements.push(`frees ${formatBytes(freesBytes)} of memory`);
 
   // These are about leaders and data, so they matter only if members start or stop.
   const warnings = changesMembers ? unpredictableEffects : [];
   return {
-    effects: [...effects, ...memoryEffects, ...warnings],
+    effects: [...effects, ...warnings],
+    measurements,
     ...dialog,
     losses: [...(dialog?.losses ?? []), ...warnings],
     commands: steps.map(({ literal }) => literal).filter((literal) => literal !== ''),

@@ -106,10 +106,7 @@ function memoryWarnings(change: Change): readonly string[] {
   const { needsBytes, freesBytes, availableBytes } = estimateMemory(change, typicalShareOfLimit);
   if (availableBytes === null || needsBytes <= availableBytes + freesBytes) return [];
 
-  const available = formatBytes(availableBytes);
-  return [
-    `the new services need ${formatBytes(needsBytes)} of memory, but this machine has only ${available} available`,
-  ];
+  return [`the new services need ${formatBytes(needsBytes)} of memory, which is more than this machine has available`];
 }
 
 /** Describes the effects that cannot be predicted because services were not recognised. */

@@ -63,12 +63,14 @@ export type PlanTable = {
   readonly sentences: readonly string[];
 };
 
-/** What an action would do in the current state. Two previews are equivalent if their JSON is equal. */
+/** What an action would do in the current state. Two previews are equivalent if only their `measurements` differ. */
 export type ActionPreview = {
   /** Sentences that describe what is affected, what stops, and for how long. */
   readonly effects: readonly string[];
   /** Those of the `effects` that say what is lost or at risk. */
   readonly losses?: readonly string[];
+  /** Sentences with figures that change by themselves, such as a number of sessions. No other field may have one. */
+  readonly measurements?: readonly string[];
   /** The `effects` only explain a question, whose answer leads to the plan. */
   readonly isQuestion?: boolean;
   /** Why the plan cannot run as it is. Unlike a refusal, this leaves `choices` that may remove the cause. */

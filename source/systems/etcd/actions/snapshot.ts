@@ -85,12 +85,12 @@ export const etcdSnapshotAction: Action = {
     if (member === null) return refusedPreview('no etcd member is responding');
 
     const size = stackState.report.etcd?.members.find(({ name }) => name === member)?.dbBytes ?? null;
-    const sizeNote = size === null ? '' : `, ${formatBytes(size)}`;
     return createActionPreview({
       effects: [
-        `${member} sends its database${sizeNote}; clients are not affected.`,
+        `${member} sends its database; clients are not affected.`,
         ...(exists ? [`${path} already exists and will be replaced when the new snapshot is complete.`] : []),
       ],
+      measurements: size === null ? [] : [`The database's size is ${formatBytes(size)}.`],
       commands: [`POST /v3/maintenance/snapshot {}   # on ${member}, saved to ${path}`],
       choices: exists ? [cancelChoice, { id: 'replace', label: 'replace it' }] : [{ id: 'go', label: 'save' }],
     });

@@ -108,7 +108,10 @@ const listAlarms = ({ snapshot }: StackState): readonly { readonly memberID: str
     reading.status === 'ok' ? (reading.value?.alarms ?? []) : [],
   );
   const unique = new Map(reported.map((alarm) => [`${alarm.memberId} ${alarm.alarm}`, alarm]));
-  return [...unique.values()].map(({ memberId, alarm }) => ({ memberID: BigInt(`0x${memberId}`).toString(), alarm }));
+  // Sorted, so that a preview does not depend on the order in which a member lists them.
+  return [...unique]
+    .sort(([a], [b]) => a.localeCompare(b))
+    .map(([, { memberId, alarm }]) => ({ memberID: BigInt(`0x${memberId}`).toString(), alarm }));
 };
 
 async function disarmAlarms(
