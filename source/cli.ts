@@ -135,7 +135,13 @@ async function runScreen(flags: ScreenFlags, leftoverFaults: readonly JournalEnt
   const [{ runTerminalUi }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-dependencies.ts'),
-    loadMonitor(flags, { isContinuous: true, keepsPast: true, followsProject: true, sharesReports: true }),
+    loadMonitor(flags, {
+      isContinuous: true,
+      keepsPast: true,
+      followsProject: true,
+      checksFolder: true,
+      sharesReports: true,
+    }),
   ]);
   const options = { flags, env, program, version: version(), monitor, leftoverFaults, openDrillMonitor };
   const { close, ...features } = await createScreenDependencies(options);

@@ -22,6 +22,8 @@ export type ActionControllerOptions = {
   /** Returns the stack on the screen, which changes when a project starts or ends. */
   readonly currentStack?: () => string;
   readonly loadProfileActions: (dependencies: ActionDependencies) => Promise<readonly Action[]>;
+  /** Is asked before each preview and each run. @throws StackError if the stack on the screen must not be changed */
+  readonly assertMayChange: (action: Action) => Promise<void>;
   /** Returns the reason why changes are blocked right now, or null if they are allowed. */
   readonly findBlocker: (dependencies: ActionDependencies) => Promise<string | null>;
   /** Adds an event to the timeline. `ends` is the text of the `action.started` event that this event concludes. */
@@ -86,7 +88,7 @@ function shareConnection({ open, currentStack }: ActionControllerOptions): WithD
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
 export function createActionController(options: ActionControllerOptions): ActionController {
-  const { builtInActions, loadProfileActions, findBlocker, logEvent, now } = options;
+  const { builtInActions, loadProfileActions, assertMayChange, findBlocker, logEvent, now } = options;
   let profileActionList: readonly Action[] = [];
   const withDependencies = shareConnection(options);
   const progress = createStore<ActionProgress>();
@@ -116,6 +118,7 @@ export function createActionController(options: ActionControllerOptions): Action
 
     let hasStarted = false;
     try {
+      await assertMayChange(action);
       const result = await withDependencies(async (dependencies) => {
         const context = await checkPreconditions(dependencies, action, startOptions, { findBlocker, updateProgress });
         hasStarted = true;
@@ -145,8 +148,10 @@ export function createActionController(options: ActionControllerOptions): Action
     async refresh() {
       profileActionList = await withDependencies(loadProfileActions);
     },
-    preview: (action, targets, input, stackState) =>
-      withDependencies((dependencies) => action.preview({ targets, input, stackState, dependencies })),
+    async preview(action, targets, input, stackState) {
+      await assertMayChange(action);
+      return withDependencies((dependencies) => action.preview({ targets, input, stackState, dependencies }));
+    },
     progress,
     start(action, startOptions) {
       if (running !== null)

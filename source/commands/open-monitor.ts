@@ -13,6 +13,7 @@ import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { isPlainStack } from '../stack/linked-containers.ts';
 import type { ProjectWatch } from '../systems/find/project/watch.ts';
+import type { createOtherFolderFinder } from '../systems/find/select-stack.ts';
 import type { GlobalFlags } from './flags.ts';
 import { outliveInternalErrors } from './outlive-errors.ts';
 
@@ -33,6 +34,8 @@ export type OpenMonitorOptions = {
   readonly ignoresUntrustedFiles?: boolean;
   /** Tracks a Compose project through `down`, `up` and edits. Otherwise, removed members are reported as missing. */
   readonly followsProject?: boolean;
+  /** Finds out whether the project belongs to another folder, and then sends it no test writes. */
+  readonly checksFolder?: boolean;
   /** Listens on a socket, so that `status` can have this process check the stack. */
   readonly sharesReports?: boolean;
   /** The command line that starts this program as the heartbeat's watchdog. */
@@ -75,6 +78,7 @@ export function openMonitor({
   ignoresJournal = false,
   ignoresUntrustedFiles = false,
   followsProject = false,
+  checksFolder = false,
   sharesReports = false,
   program,
 }: OpenMonitorOptions & {
@@ -97,7 +101,8 @@ export function openMonitor({
   const open = isContinuous ? () => loadHeartbeat(env, program, readOrigin) : null;
   // The heartbeat sends test writes. Without --heartbeat, it writes only to the stack that is included with paws-top.
   const heartbeat = { open, loadTestWrite, writesToAnyStack: flags.heartbeat === true };
-  const { discover, selectStack } = createDiscovery(flags, { isContinuous, followsProject, ignoresUntrustedFiles });
+  const discoveryOptions = { isContinuous, followsProject, ignoresUntrustedFiles, checksFolder };
+  const { discover, selectStack } = createDiscovery(flags, discoveryOptions);
 
   const monitor = createMonitor({
     async connect() {
@@ -172,12 +177,14 @@ function createDiscovery(
     isContinuous,
     followsProject,
     ignoresUntrustedFiles,
-  }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject' | 'ignoresUntrustedFiles'>>,
+    checksFolder,
+  }: Required<Pick<OpenMonitorOptions, 'isContinuous' | 'followsProject' | 'ignoresUntrustedFiles' | 'checksFolder'>>,
 ) {
   /** The containers to watch, if they belong to no Compose project. While it is set, discovery ignores all projects. */
   let plainContainers: StackScope['containers'] | 'all' = flags.containers;
   let hasFoundStack = false;
   let watch: ProjectWatch | undefined;
+  let findOtherFolder: ReturnType<typeof createOtherFolderFinder> | undefined;
   /** What the previous discovery was given; null before the first one. */
   let latest: { readonly platform: Platform; readonly details: readonly ContainerDetails[] } | null = null;
 
@@ -203,9 +210,11 @@ function createDiscovery(
     // that network is removed. A command that names a project does not: `up` may be about to create one of that name.
     const mayWatchPlainStack = isContinuous || flags.project === undefined;
     if (mayWatchPlainStack && isPlainStack(discovered.topology)) plainContainers ??= 'all';
-    return ignoresUntrustedFiles
-      ? { ...discovered, topology: { ...discovered.topology, untrustedFiles: [] } }
-      : discovered;
+    if (checksFolder && flags.project === undefined)
+      findOtherFolder ??= (await import('../systems/find/select-stack.ts')).createOtherFolderFinder(process.env);
+    const otherFolder = (await findOtherFolder?.(details, discovered.topology.stack)) ?? null;
+    const topology = ignoresUntrustedFiles ? { ...discovered.topology, untrustedFiles: [] } : discovered.topology;
+    return { ...discovered, topology, otherFolder };
   };
 
   async function selectStack(env: NodeJS.ProcessEnv, cwd: string): Promise<string | null> {

@@ -1,6 +1,7 @@
 /** Connects the screen's features, such as drills, actions, consoles and logs, to the code that implements them. */
 
 import { ignoreError } from '../base/debug.ts';
+import { StackError } from '../base/errors.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
 import type { SystemName } from '../base/topology.ts';
 import { includedStackName } from '../base/topology.ts';
@@ -10,6 +11,7 @@ import type { StackScope } from '../drills/plan/scope.ts';
 import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
+import type { DrillReason } from '../model/drills/report.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { platformTraitsAt } from '../platform/address.ts';
@@ -86,6 +88,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
       timeTravel: createTimeTravel(monitor),
       recording,
       isByAddress: flags.config !== undefined || flags.host?.startsWith(startAddressPrefix) === true,
+      readOtherFolder: monitor.readOtherFolder,
       addressTitle: await findAddressTitle(flags.host),
       stacks: platformTraitsAt(flags.host).canListStacks ? createLazyStackSwitcher(options) : null,
     },
@@ -103,17 +106,33 @@ async function startAlerts(options: ScreenDependenciesOptions): Promise<() => Pr
   return startBackgroundNotifiers(options.monitor, options);
 }
 
+/** Every feature that changes the stack, or reveals its passwords, begins with this. @throws StackError */
+async function assertMayChange(options: ScreenDependenciesOptions, action?: Action): Promise<void> {
+  const screenStack = await import('./target/screen-stack.ts');
+  return screenStack.assertMayChange(options, action);
+}
+
+const findRefusal = (options: ScreenDependenciesOptions): Promise<DrillReason | null> =>
+  assertMayChange(options).then(
+    () => null,
+    (error: unknown) => {
+      if (!(error instanceof StackError)) throw error;
+      return { code: error.code, text: error.message };
+    },
+  );
+
 /** Creates the controller that traces or rehearses a running container. It loads and connects on first use. */
 function createLazyAttachController(options: ScreenDependenciesOptions): AttachController {
   const open = memoizeUnlessFailed(async () => {
     const { openAttachController } = await import('./trace/attach-controller.ts');
     return openAttachController(options, () => projectNameOf(options) || null);
   });
+  const openIfAllowed = (): Promise<AttachController> => assertMayChange(options).then(open);
   return {
-    plan: async (...args) => (await open()).plan(...args),
-    attach: async (...args) => (await open()).attach(...args),
-    canRehearse: async () => (await open()).canRehearse(),
-    rehearse: async (...args) => (await open()).rehearse(...args),
+    plan: async (...args) => (await openIfAllowed()).plan(...args),
+    attach: async (...args) => (await openIfAllowed()).attach(...args),
+    canRehearse: async () => (await openIfAllowed()).canRehearse(),
+    rehearse: async (...args) => (await openIfAllowed()).rehearse(...args),
   };
 }
 
@@ -123,7 +142,8 @@ function createLazyStackSwitcher(options: ScreenDependenciesOptions): StackSwitc
   return {
     async list() {
       const { createStackSwitcher } = await import('./stack-switcher.ts');
-      switcher = createStackSwitcher(options.flags, options.env, projectNameOf(options));
+      const offersCurrent = (await findRefusal(options)) !== null;
+      switcher = createStackSwitcher(options.flags, options.env, projectNameOf(options), { offersCurrent });
       return switcher.list();
     },
     restartOnExit: (flags) => switcher?.restartOnExit(flags),
@@ -217,7 +237,7 @@ async function createScreenDrills(options: ScreenDependenciesOptions): Promise<D
         import('./drill/drill-dependencies.ts'),
       ]);
       const stack = { ...buildStackOptions(options), stackState: () => monitor.store.get() };
-      const opened = await openDrillContext(stack);
+      const opened = await openDrillContext({ ...stack, findRefusal: () => findRefusal(options) });
       return createDrillControllerDependencies({ ...stack, ...opened });
     },
   });
@@ -295,6 +315,7 @@ async function createScreenActions(
   const listActions = loadBuiltInActionsLazily(monitor);
   return createActionController({
     currentStack,
+    assertMayChange: (action) => assertMayChange(options, action),
     builtInActions: () => getFileWatcher()?.extend(listActions()) ?? listActions(),
     now: Date.now,
     logEvent: (text, subject, level, code, ends) => {
@@ -356,6 +377,7 @@ async function createScreenConsoles(
   let connections: ConnectionStringSource | undefined;
 
   const findConsole: ConsoleFinder['find'] = async (...args) => {
+    await assertMayChange(options);
     const { createConsoleFinder } = await import('../actions/consoles.ts');
     return createConsoleFinder(
       async () => ({ ...(await open()), readState: latest }),
@@ -371,6 +393,10 @@ async function createScreenConsoles(
   };
 
   async function refreshConnections(): Promise<void> {
+    await assertMayChange(options).catch((error: unknown) => {
+      connections = undefined; // its strings have the passwords
+      throw error;
+    });
     const { createConnectionStringSource } = await import('../actions/connections.ts');
     connections ??= createConnectionStringSource({
       discover: async () => (await open()).discover(),

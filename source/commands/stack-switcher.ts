@@ -38,11 +38,15 @@ async function rejectIfFaultIsInPlace(env: NodeJS.ProcessEnv, project: string): 
   throw new StackError('precondition.busy', `a fault is in place (${fault.what}); end it, or run paws-top heal`);
 }
 
-/** Switches by starting paws-top anew, so that no history, alert or connection of one stack carries over to another. */
+/**
+ * Switches by starting paws-top anew, so that no history, alert or connection of one stack carries over to another.
+ * `offersCurrent` lists the stack on the screen too, because choosing it is like naming it with `--project`.
+ */
 export function createStackSwitcher(
   { host, cluster }: GlobalFlags,
   env: NodeJS.ProcessEnv,
   project: string,
+  { offersCurrent = false } = {},
 ): StackSwitcher {
   return {
     async list() {
@@ -52,7 +56,8 @@ export function createStackSwitcher(
         if (platform.listStacks !== undefined) return await platform.listStacks();
         const all = await attachProcessLists(platform, await platform.list([]), null);
         const here = await selectStack(all, { purpose: 'watch', project: null, env }).catch(fallbackOnStackError(null));
-        return listStackChoices(all, { project, cluster }, here?.folder ? here.name : null);
+        const current = { project: offersCurrent ? '' : project, cluster };
+        return listStackChoices(all, current, here?.folder ? here.name : null);
       } finally {
         platform.close();
       }

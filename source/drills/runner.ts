@@ -42,7 +42,8 @@ export function createDrillRunner(
     facts: () => facts,
     async refresh(checksNetem, onStep = () => {}) {
       facts = await readDrillFacts(context, journal, facts);
-      if (!checksNetem || facts.netem !== null) return;
+      // The check starts a helper container.
+      if (!checksNetem || facts.netem !== null || facts.refusal) return;
 
       const injector = await platform.faults?.open();
       if (injector?.canDelayPackets === undefined) return;

@@ -70,6 +70,8 @@ export type DiscoveredStack = {
   readonly accepted?: ProjectFile['accepted'];
   /** Set for the stack that is included with paws-top. */
   readonly shipped?: true;
+  /** Set for the screen if the project belongs to this other folder, so that a command would refuse to change it. */
+  readonly otherFolder?: string | null;
   /** The delay before repeating discovery, because a member may still appear in a container that has just started. */
   readonly rediscoverAfterMs?: number;
   /** Whether the project's files call for another discovery. It is cheap enough to call every second. */

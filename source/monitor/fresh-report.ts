@@ -31,7 +31,8 @@ export async function inspectAfresh(stack: PolledStack, options: MonitorOptions,
   const createInspector = await options.inspector?.load({ isReadOnly });
   const inspector = createInspector?.({ isContinuous: false, getState, onEvidence: ignore, emit: ignore, now });
   const writer = createHeartbeatController(isReadOnly ? null : (heartbeat ?? null), ignore, tunnelProblemOf);
-  writer.follow(discovered, restrictAccessToCluster(discovered, cluster));
+  // These writes are for `status`, which sends them to another folder's project too.
+  writer.follow({ ...discovered, otherFolder: null }, restrictAccessToCluster(discovered, cluster));
 
   function assess(): StackState {
     const observed = { ...takeSnapshot(), ...writer.read(), ...inspector?.read() };

@@ -80,7 +80,7 @@ export function createHeartbeatController(
     /** Takes each discovery result. `selected` is `stack` restricted to the cluster that `--cluster` names. */
     follow(stack: DiscoveredStack, selected: DiscoveredStack): void {
       if (options === null || isClosed) return;
-      const mayWrite = options.writesToAnyStack || stack.shipped === true;
+      const mayWrite = (options.writesToAnyStack || stack.shipped === true) && !stack.otherFolder;
       access = mayWrite ? stack.access : [];
       selectedAccess = mayWrite ? selected.access : [];
     },

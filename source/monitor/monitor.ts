@@ -83,6 +83,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     followLogs: monitor.inspector.followLogs,
     readPlatform: () => monitor.readPlatform(),
     listProjectCommands: () => monitor.listProjectCommands(),
+    readOtherFolder: () => monitor.readOtherFolder(),
     slowDownWhen: monitor.idle.slowDownWhen,
     sampleOnly: (names) => monitor.sampleOnly(names),
     restartUsageRates: () => monitor.restartUsageRates(),
@@ -279,6 +280,10 @@ class StackMonitor {
 
   listProjectCommands(): readonly ProjectCommand[] {
     return this.#discovery.stack?.commands ?? [];
+  }
+
+  readOtherFolder(): string | null {
+    return this.#discovery.stack?.otherFolder ?? null;
   }
 
   sampleOnly(names: ReadonlySet<string> | null): void {

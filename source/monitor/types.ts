@@ -115,6 +115,8 @@ export type Monitor = {
   /** Returns the connection and the inspected containers, which hold secrets. */
   readPlatform(): Pick<PlatformWatcher, 'platform' | 'details'> | null;
   listProjectCommands(): readonly ProjectCommand[];
+  /** Returns the other folder that the project belongs to, or null. */
+  readOtherFolder(): string | null;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** Makes the next poll measure the containers' CPU and traffic from now on. */

@@ -47,6 +47,8 @@ export type UiDependencies = {
   readonly stacks: StackSwitcher | null;
   /** Whether the members were given by address, which is known before the first data arrives. */
   readonly isByAddress: boolean;
+  /** Returns the other folder that the project belongs to, so that changes are refused; null if there is none. */
+  readonly readOtherFolder: () => string | null;
   /** The database and host of the address that the user gave, if any. */
   readonly addressTitle: string | null;
 };
@@ -68,6 +70,7 @@ export const noUiDependencies: UiDependencies = {
   recording: null,
   stacks: null,
   isByAddress: false,
+  readOtherFolder: () => null,
   addressTitle: null,
 };
 

@@ -43,6 +43,7 @@ function setUpAction({ obstacle = null as string | null } = {}) {
       return { dependencies: world.dependencies, close: async () => {} };
     },
     loadProfileActions: async () => [{ ...action, id: 'profile.full' }],
+    assertMayChange: async () => {},
     findBlocker: async () => obstacle,
     logEvent(text, subject, level, code, ends) {
       timeline.push(`${code} ${level} ${subject}: ${text}`);

@@ -155,6 +155,7 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
     builtInActions: () => catalogue,
     open: async () => ({ dependencies: fakeActionDependencies(snapshot).dependencies, close: async () => {} }),
     loadProfileActions: async () => profileActions({ file: composeFile, isShipped: true }),
+    assertMayChange: async () => {},
     findBlocker: async () => null,
     logEvent: () => {},
     now: () => snapshot.at,

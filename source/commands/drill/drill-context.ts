@@ -8,7 +8,7 @@ import type { Harm } from '../../model/guard.ts';
 import type { StackState } from '../../model/view.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { DrillMonitor } from '../../systems/contract/drills/types.ts';
+import type { DrillContext, DrillMonitor } from '../../systems/contract/drills/types.ts';
 import { loadStackProjectFile } from '../../systems/find/project-config.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
@@ -28,6 +28,7 @@ export type OpenDrillContextOptions = {
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   readonly allowed?: readonly Harm[];
+  readonly findRefusal?: DrillContext['findRefusal'];
 };
 
 /** Connects to the platform and creates a drill runner for one stack. */
@@ -66,6 +67,7 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
       platform,
       openMonitor: openDrillMonitor,
       apps: configuredApps,
+      findRefusal: options.findRefusal,
       project,
       ...(containers && { containers }),
       host,

@@ -1,3 +1,4 @@
+import process from 'node:process';
 import { ignoreError } from '../../base/debug.ts';
 import type { DrillControllerDependencies } from '../../drills/controller.ts';
 import { drillSupportBySystem } from '../../drills/drill-support.ts';
@@ -7,6 +8,7 @@ import { readDrillHistory } from '../../drills/report/history.ts';
 import { healJournals, isAbandonedEntry } from '../../journal/heal.ts';
 import { openJournal } from '../../journal/journal.ts';
 import { formatDrillDuration } from '../../model/drills/format.ts';
+import type { JournalEntry } from '../../systems/contract/drills/types.ts';
 import { createHealDependencies } from '../stack/heal-dependencies.ts';
 import { createScopedDrills, type ScreenDrillOptions } from './scoped-drills.ts';
 
@@ -15,7 +17,7 @@ const maxComparedRuns = 20;
 /** Creates what the screen needs to list and run drills, compare their results and undo leftover faults. */
 export function createDrillControllerDependencies(options: ScreenDrillOptions): DrillControllerDependencies {
   const { runnerOptions, apps } = options;
-  const { env, project, discoverMembers } = runnerOptions.context;
+  const { env, project, discoverMembers, findRefusal } = runnerOptions.context;
   const journal = openJournal({ env, project });
   return {
     ...createScopedDrills(options),
@@ -48,7 +50,15 @@ export function createDrillControllerDependencies(options: ScreenDrillOptions): 
       const messages: string[] = [];
       const print = (message: string) => messages.push(message);
       const dependencies = createHealDependencies(env);
-      await healJournals({ ...dependencies, env, journals: [journal], selection: 'all', now: Date.now, print });
+      // Like the command, this undoes an abandoned fault of any project, but ends no drill of another folder's.
+      const refusal = await findRefusal?.();
+      const mayInterrupt = ({ what, owner }: JournalEntry): boolean => {
+        if (!refusal || owner.pid === process.pid) return true;
+        print(`"${what}" is left alone, because process ${owner.pid} is still running it, and ${refusal.text}`);
+        return false;
+      };
+      const journals = [journal];
+      await healJournals({ ...dependencies, env, journals, selection: 'all', mayInterrupt, now: Date.now, print });
       return messages;
     },
     async abandonedEntries() {

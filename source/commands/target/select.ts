@@ -48,11 +48,14 @@ export async function listForSelection(
 export const listCandidates = (options: Options): Promise<readonly PartlyListedContainer[]> =>
   withEngine(options, listForSelection);
 
+/** Whether the user has named the stack, or the addresses of its servers, so that there is nothing to select. */
+export const isStackGiven = ({ project, config, host }: Options['flags']): boolean =>
+  project !== undefined || config !== undefined || host?.startsWith(startAddressPrefix) === true;
+
 /** Returns the stack's name; undefined for servers that are given by address, or if there is no stack. @throws StackError */
 export async function selectStackName(options: Options, purpose: StackQuery['purpose']): Promise<string | undefined> {
   const { flags, env } = options;
-  const isByAddress = flags.config !== undefined || flags.host?.startsWith(startAddressPrefix) === true;
-  if (flags.project !== undefined || isByAddress) return flags.project;
+  if (isStackGiven(flags)) return flags.project;
 
   const { name, isDefault } = await selectStack(await listCandidates(options), { purpose, project: null, env });
   return isDefault ? undefined : name;

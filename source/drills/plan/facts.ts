@@ -57,6 +57,7 @@ export async function readDrillFacts(context: DrillContext, journal: Journal, be
   ]);
   const facts: StackFacts = {
     ...Object.assign({}, ...systemFacts),
+    refusal: await context.findRefusal?.(),
     forbidden: await findForbiddenFaults(platform, access),
     storage,
     crashLosses,

@@ -37,6 +37,8 @@ export function findUnmetPreconditions(
   state: StackState,
   facts: DrillFacts,
 ): readonly DrillReason[] {
+  if (facts.refusal) return [facts.refusal];
+
   const involved = involvedSystems(drill, breaks, state);
   const ambiguity = ambiguousClusterMessage(state.report, involved);
   const obstacles = involved.flatMap((system) => drillSupportBySystem.get(system)?.blockers?.(state) ?? []);

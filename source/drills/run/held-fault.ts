@@ -64,6 +64,9 @@ export function rejectIfBlocked(reasons: readonly DrillReason[]): void {
  * @throws StackError if the fault is refused, ends early or is not undone, or if the stack does not recover
  */
 export async function holdFault(options: HoldOptions): Promise<void> {
+  const refusal = await options.context.findRefusal?.();
+  if (refusal) rejectIfBlocked([refusal]);
+
   const unlock = await waitForLock(options);
   try {
     await injectAndHold(options);

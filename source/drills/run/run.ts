@@ -93,6 +93,9 @@ export function createRunId(drillId: string, startedAt: number): string {
 async function performDrill(session: DrillSession): Promise<DrillReport> {
   const { plan, context, recorder, perSecond, signal, onClose } = session;
   const { platform, project } = context;
+  const refusal = await context.findRefusal?.();
+  if (refusal) return buildNotRunReport(identityOf(session), [refusal]);
+
   await session.refreshFacts();
   onClose(await lockForFaults(session.context));
   // A drill that is already blocked must not write to the databases.

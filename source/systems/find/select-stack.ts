@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { debug } from '../../base/debug.ts';
-import { StackError } from '../../base/errors.ts';
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import { shell } from '../../base/quoting.ts';
 import { includedStackName } from '../../base/topology.ts';
@@ -12,6 +12,7 @@ import { isWithin, listAncestors } from '../../platform/compose/project/folders.
 import type { Selection } from '../../platform/compose/project/select.ts';
 import { isFromShippedFolder } from '../../platform/compose/shipped.ts';
 import type { PartlyListedContainer } from '../../platform/container.ts';
+import { isSamePath } from '../../platform/host-paths.ts';
 import { readProjectFileIn } from './project-config.ts';
 import { listStackNames } from './stacks.ts';
 
@@ -51,6 +52,29 @@ export async function selectStack(all: readonly PartlyListedContainer[], query: 
   const selected = (isNamespace ? null : await selectInFolder(all, query)) ?? selectOutsideProject(all, query);
   debug?.writeIfNew('discovery', `selected the stack "${selected.name}", folder: ${selected.folder ?? 'none'}`);
   return selected;
+}
+
+/**
+ * Returns a function that finds the folder from which a watched stack was started, if a command here would refuse to
+ * change that stack; otherwise it returns null. It selects again only when the answer may differ, as that reads files.
+ */
+export function createOtherFolderFinder(env: NodeJS.ProcessEnv, cwd: string = process.cwd()) {
+  let last: { readonly key: string; readonly folder: string | null } | null = null;
+
+  return async (all: readonly PartlyListedContainer[], name: string): Promise<string | null> => {
+    const started = all.filter((listed) => listed.container.project === name && !isFromShippedFolder(listed));
+    const folders = [...new Set(started.flatMap(({ origin }) => origin.folder ?? []))].sort();
+    const other = folders.find((folder) => !isSamePath(folder, cwd));
+    if (other === undefined) return null;
+
+    const key = JSON.stringify([name, folders, existsSync(other), readComposeFlags(env)]);
+    if (last?.key !== key) {
+      const query = { purpose: 'change', project: null, env, cwd } as const;
+      const selected = await selectStack(all, query).catch(fallbackOnStackError(null));
+      last = { key, folder: selected?.name === name ? null : other };
+    }
+    return last.folder;
+  };
 }
 
 /** Returns null outside any project. The code for Compose is loaded on first use, because addresses never need it. */

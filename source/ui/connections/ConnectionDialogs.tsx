@@ -23,7 +23,7 @@ export function ConnectionStringsMenu({ layer, connections }: MenuProps) {
   const chosen = connections[Math.min(layer.index, connections.length - 1)];
   const details: Spans[] = [];
   if (layer.message !== null) {
-    details.push([span(layer.message, 'strong')]);
+    details.push(...hangingIndentSpans([], layer.message, innerWidth, 'strong'));
   } else if (chosen !== undefined) {
     details.push(...hangingIndentSpans([], `Works with ${chosen.clients.join(', ')}:`, innerWidth, 'faint'));
     details.push(...chosen.redacted.split('\n').flatMap((line) => hangingIndentSpans([], line, innerWidth)));
@@ -36,7 +36,9 @@ export function ConnectionStringsMenu({ layer, connections }: MenuProps) {
   if (details.length > maxDetailLines) shownDetails.push([...(shownDetails.pop() ?? []), span(' …')]);
 
   const title = [span('Connection strings', 'strong'), span(' ── Enter copies, password included', 'faint')];
-  const empty = layer.isLoading ? 'loading …' : 'this stack has no database to connect to';
+  const absence =
+    layer.message === null ? 'this stack has no database to connect to' : 'the connection strings cannot be shown';
+  const empty = layer.isLoading ? 'loading …' : absence;
   return (
     <Menu title={title} items={rows} index={layer.index} empty={empty}>
       {shownDetails.length > 0 && <Rule />}

@@ -28,6 +28,8 @@ type HeaderStatus = {
   readonly isPaused: boolean;
   readonly refreshing: boolean;
   readonly readOnly: boolean;
+  /** The other folder that the project belongs to. */
+  readonly otherFolder?: string | null;
   /** Status of a running or finished drill or action, as alternative wordings, longest first. Empty if there is none. */
   readonly activity: readonly Spans[];
   readonly start?: OwnStart | null;
@@ -41,7 +43,9 @@ export function selectHeaderStatus(model: ScreenModel): HeaderStatus {
   const time = { at: now, clock, past: state.past !== null, play, recorded: recording };
   // Use the address as the title, except for a Patroni or Sentinel cluster, which has a name that its user chose.
   const title = (view?.report.patroni ?? view?.report.sentinel) == null ? state.addressTitle : null;
-  return { time, title, refreshing, readOnly, start, isPaused: state.isPaused, activity: activityIndicators(model) };
+  const { otherFolder = null } = model;
+  const activity = activityIndicators(model);
+  return { time, title, refreshing, readOnly, otherFolder, start, isPaused: state.isPaused, activity };
 }
 
 /** The first line: verdict, stack, remaining tolerance, resource usage and time. */
@@ -85,14 +89,17 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
       names.map((name, index) => [span(clip(name, maxLength), index === 0 ? 'strong' : 'plain')]),
       ' · ',
     );
-  const project = nameProject(width);
+  const [ownerWithPath = [], owner = [], shortOwner = []] = ownerWordings(options);
+  const project = joinSpans([nameProject(width), owner], ' · ');
   const projectWithSize = joinSpans([project, [span(describeStackSize(report))]], ' · ');
   const rightWithUsage = [...indicators, pending === null ? usageSpans(report) : [], time];
 
   // The least important parts are dropped first: the size, the usage, the tolerance of the healthy systems, and then
-  // the time. The verdict and the project always stay.
+  // the time. The verdict and the project always stay, and so does the warning that it is another folder's.
   const tolerance = pending?.wordings ?? toleranceWordings(report, 'all');
+  const projectWithPath = joinSpans([nameProject(width), ownerWithPath], ' · ');
   const wideLayouts = [
+    ...(options.otherFolder ? [{ label: projectWithPath, right: [...indicators, time] }] : []),
     { label: projectWithSize, right: rightWithUsage },
     { label: project, right: rightWithUsage },
     { label: project, right: [...indicators, time] },
@@ -101,7 +108,7 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
     tolerance.slice(0, 2).map((text) => ({ left: joinSpans([verdict, label, text], '   '), right })),
   );
 
-  const start = joinSpans([verdict, nameProject(Math.floor(width / 4))], '  ');
+  const start = joinSpans([verdict, joinSpans([nameProject(Math.floor(width / 4)), shortOwner], ' · ')], '  ');
   const rightSides = [indicators, shorterIndicators, shortestIndicators].flatMap((all) => [[...all, time], all]);
   if (pending !== null) rightSides.push([]);
   const unhealthy = pending === null ? toleranceWordings(report, 'unhealthy') : [];
@@ -111,6 +118,13 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
 
   const chosen = [...wide, ...narrow].find(({ left, right }) => spansWidth(joinSpans([left, ...right], '  ')) <= width);
   return line(chosen?.left ?? start, joinSpans(chosen?.right ?? [historyWordings.at(-1) ?? []], '  '));
+}
+
+/** Says that the project belongs to another folder, longest wording first. Empty if it does not. */
+function ownerWordings({ otherFolder }: HeaderStatus): readonly Spans[] {
+  if (!otherFolder) return [];
+  const warning = span('belongs to another folder', 'warning');
+  return [[warning, span(`, ${sanitizeText(otherFolder)}`)], [warning], [span("another folder's", 'warning')]];
 }
 
 /**

@@ -52,6 +52,8 @@ export type ScreenModel = LazyUiParts & {
   readonly recording?: { readonly since: number; readonly bytes: number } | null;
   readonly refreshing: boolean;
   readonly readOnly: boolean;
+  /** The other folder that the project belongs to. */
+  readonly otherFolder?: string | null;
   readonly theme: Theme;
   /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
   readonly isExitPending: boolean;

@@ -66,6 +66,7 @@ export function useScreen(props: ScreenProps) {
     recording: recording?.state() ?? null,
     refreshing: uiState.refreshing,
     readOnly,
+    otherFolder: dependencies.readOtherFolder(),
     theme,
     drills: drills && toDrillsModel(drills, view),
     isExitPending,

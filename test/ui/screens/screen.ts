@@ -55,6 +55,7 @@ export type ScreenTestOptions = {
   /** Builds the history navigation on top of the store through which the test publishes views. */
   readonly timeTravel?: (store: MonitorStore) => TimeTravel;
   readonly readOnlyReason?: string;
+  readonly readOtherFolder?: () => string;
   readonly reportAt?: (at: number) => DrillReport | null;
   readonly recording?: RecordingControls;
   readonly notify?: NotificationMethod;

@@ -4,7 +4,13 @@ import type { ProcessIdentity } from '../../../base/process/identity.ts';
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { MeasuredSystem, WriteCounts, WriteHistogram } from '../../../model/drills/ledger.ts';
-import type { DowntimePrediction, DrillReport, LimitsBySystem, RecoveryPhases } from '../../../model/drills/report.ts';
+import type {
+  DowntimePrediction,
+  DrillReason,
+  DrillReport,
+  LimitsBySystem,
+  RecoveryPhases,
+} from '../../../model/drills/report.ts';
 import type { CrashLoss, Harm, StackStorage } from '../../../model/guard.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { CommandContext } from '../../../platform/commands/resolve.ts';
@@ -109,6 +115,8 @@ export type DrillFacts = {
   readonly journal: readonly JournalEntry[];
   /** The process that is currently running a drill on this stack, according to the journal. */
   readonly running?: { readonly pid: number; readonly drill: string } | null;
+  /** The answer of `DrillContext.findRefusal`. */
+  readonly refusal?: DrillReason | null | undefined;
   /** For each kind of fault that the user may not inject, which permissions are missing. */
   readonly forbidden?: Readonly<Record<string, string>>;
   /** Where the members' data is. A plan may be shown before it has been read, but none runs without it. */
@@ -196,6 +204,8 @@ export type DrillContext = {
   readonly openMonitor: () => Promise<DrillMonitor>;
   /** The applications that the project defines, if any. */
   readonly apps: () => Promise<readonly HealthCheckedApp[]>;
+  /** For the screen: says why this stack must not be changed. A command has checked that before it opens a context. */
+  readonly findRefusal?: (() => Promise<DrillReason | null>) | undefined;
   readonly project: string;
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
