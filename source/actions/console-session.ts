@@ -80,6 +80,15 @@ export async function detectPrograms(
 export const inferShell = ({ argv: [program = ''] }: ContainerDetails): readonly string[] | undefined =>
   /(^|[/.])sh$/.test(program) ? ['sh'] : undefined;
 
+/**
+ * Whether the program gets a variable that is no shell name, such as `spring.profiles.active`. Debian's `sh`, dash,
+ * does not pass those on, whereas bash does.
+ */
+function hasUnusualVariable({ env }: ContainerDetails, { engineFlags = [] }: SessionOptions): boolean {
+  const given = engineFlags.flatMap((flag) => /^--env=([^=]+)/.exec(flag)?.[1] ?? []);
+  return [...Object.keys(env), ...given].some((name) => !/^[A-Za-z_]\w*$/.test(name));
+}
+
 type Supervisor = Pick<ConsoleUndo, 'shell' | 'adoptsOrphans' | 'mayFinish'>;
 
 /**
@@ -89,9 +98,11 @@ type Supervisor = Pick<ConsoleUndo, 'shell' | 'adoptsOrphans' | 'mayFinish'>;
 async function chooseSupervisor(
   { platform }: SessionDependencies,
   details: ContainerDetails,
-  hasTerminal: boolean,
-  { mayFinish = false, shell: known = hasTerminal ? undefined : inferShell(details) }: SessionCommand,
+  options: SessionOptions,
+  { mayFinish = false, shell: given }: SessionCommand,
 ): Promise<Supervisor | null> {
+  const { hasTerminal } = options;
+  const known = given ?? (hasTerminal || hasUnusualVariable(details, options) ? undefined : inferShell(details));
   const [shell, adoption] = await Promise.all([
     known === undefined ? detectPrograms(platform, details, []).then(({ shell }) => shell) : known,
     // Adoption takes the standard output for itself.
@@ -130,7 +141,7 @@ export async function prepareProgram(
     return exitCode;
   }
 
-  const supervisor = isDetached ? null : await chooseSupervisor(dependencies, details, hasTerminal, command);
+  const supervisor = isDetached ? null : await chooseSupervisor(dependencies, details, options, command);
   return async (signal) => {
     if (supervisor === null) return run(command.argv, signal);
 
