@@ -1,6 +1,6 @@
 /** The commands of a working day, with the names and flags of Compose. */
 import { StackError } from '../../base/errors.ts';
-import { declareCommand, type FlagValues, list, text, toggle } from '../declare.ts';
+import { declareCommand, type FlagValues, list, oneOf, text, toggle } from '../declare.ts';
 import { allowDataLoss, allowSplitBrain, dryRun, mutatingExitCodes, yes, yesRemote } from '../flags.ts';
 
 const programExitCodes = {
@@ -56,6 +56,13 @@ const runFlags = {
   publish: list('PORTS', 'publish this port (repeatable)', { short: 'p' }),
   servicePorts: toggle("publish the service's ports", { short: 'P' }),
   volume: list('MOUNT', 'mount this volume or folder (repeatable)', { short: 'v' }),
+  label: list('NAME=VALUE', 'set this label (repeatable)', { short: 'l' }),
+  capAdd: list('NAME', 'add this Linux capability (repeatable)'),
+  capDrop: list('NAME', 'drop this Linux capability (repeatable)'),
+  useAliases: toggle("give the container the service's network aliases"),
+  pull: oneOf('WHEN', 'pull the image: always, missing or never', ['always', 'missing', 'never']),
+  quietPull: toggle('pull without printing the progress'),
+  envFromFile: list('FILE', 'set the variables of this file (repeatable)', { completion: 'file' }),
   ...processFlags,
   ...consentFlags,
 };

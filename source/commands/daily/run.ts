@@ -1,3 +1,4 @@
+import { resolve } from 'node:path';
 import { fromProjectCommand } from '../../actions/console-session.ts';
 import { findOneOff, type OneOff } from '../../actions/one-off.ts';
 import { StackError } from '../../base/errors.ts';
@@ -29,13 +30,23 @@ export function runCommand(context: Context): Promise<number> {
   });
 }
 
-function listContainerFlags({ entrypoint, publish, volume, build, servicePorts }: RunFlags): readonly string[] {
+function listContainerFlags(flags: RunFlags): readonly string[] {
+  const { entrypoint, publish, volume, label, capAdd, capDrop, envFromFile, pull } = flags;
+  const { build, servicePorts, useAliases, quietPull } = flags;
   return [
     ...(entrypoint === undefined ? [] : [`--entrypoint=${entrypoint}`]),
     ...publish.map((ports) => `--publish=${ports}`),
     ...volume.map((mount) => `--volume=${mount}`),
+    ...label.map((pair) => `--label=${pair}`),
+    ...capAdd.map((name) => `--cap-add=${name}`),
+    ...capDrop.map((name) => `--cap-drop=${name}`),
+    // Compose runs in the project's folder, which need not be the current one.
+    ...envFromFile.map((path) => `--env-from-file=${resolve(path)}`),
+    ...(pull === undefined ? [] : [`--pull=${pull}`]),
     ...(build ? ['--build'] : []),
     ...(servicePorts ? ['--service-ports'] : []),
+    ...(useAliases ? ['--use-aliases'] : []),
+    ...(quietPull ? ['--quiet-pull'] : []),
   ];
 }
 

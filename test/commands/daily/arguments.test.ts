@@ -14,6 +14,12 @@ test.each([
   ],
   ['exec --no-tty -e A=1 -e B web env', ['web'], 'env', { tty: false, env: ['A=1', 'B'] }],
   ['-p shop run --rm -p 80:80 web', ['web'], '', { project: 'shop', publish: ['80:80'], rm: true }],
+  [
+    'run --pull never --env-from-file a.env -l a=b web ls -l',
+    ['web'],
+    'ls -l',
+    { pull: 'never', envFromFile: ['a.env'], label: ['a=b'] },
+  ],
   ['psql --project shop -f a.sql -p 5433', [], '-f a.sql -p 5433', { project: 'shop', composeFile: undefined }],
   ['-f a.yaml psql --csv -l', [], '--csv -l', { composeFile: 'a.yaml' }],
   ['redis-cli get user:1', [], 'get user:1', {}],

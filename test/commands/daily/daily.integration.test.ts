@@ -44,7 +44,12 @@ describe('with one PostgreSQL and one Redis', { timeout }, () => {
       db: { image: await resolveImage('postgres:17'), ...db },
       cache: { image: await resolveImage('redis:7.4'), command: ['--requirepass', 't0ken', '--save', ''] },
       web: { ...server, environment: urls, depends_on: { db: { condition: 'service_healthy' } } },
-      worker: { ...server, scale: 2, depends_on: { web: { condition: 'service_started', restart: true } } },
+      worker: {
+        ...server,
+        environment: { 'my-db': 'x' },
+        scale: 2,
+        depends_on: { web: { condition: 'service_started', restart: true } },
+      },
       tool: { ...job, profiles: ['tools'], depends_on: ['web'] },
     };
     project = createProject({
@@ -75,6 +80,20 @@ describe('with one PostgreSQL and one Redis', { timeout }, () => {
 
     const second = await docker('inspect', '--format={{.Config.Hostname}}', `${project.name}-worker-2`);
     expect((await paws(['exec', '--index', '2', 'worker', 'cat', '/etc/hostname'])).stdout).toBe(`${second}\n`);
+  });
+
+  test('exec on pipes keeps the variables that are no shell names', async () => {
+    expect((await paws(['exec', '-e', 'a.b=1', 'web', 'env'])).stdout).toContain('a.b=1\n');
+    expect((await paws(['exec', 'worker', 'env'])).stdout).toContain('my-db=x\n');
+  });
+
+  test("run passes Compose's flags on", async () => {
+    const flags = ['-l', 'team=shop', '--cap-add', 'SYS_NICE', '--cap-drop', 'CHOWN', '--use-aliases', '--quiet-pull'];
+    const name = `${project.name}-with-flags`;
+    expect(await paws(['run', '--no-deps', '--name', name, ...flags, 'tool'])).toMatchObject({ code: 0 });
+    const format = '--format={{.Config.Labels.team}} {{.HostConfig.CapAdd}} {{.HostConfig.CapDrop}}';
+    expect(await docker('inspect', format, name)).toMatch(/^shop \[(CAP_)?SYS_NICE\] \[(CAP_)?CHOWN\]$/);
+    await docker('rm', name);
   });
 
   test('exec has a terminal if we have one', async () => {
