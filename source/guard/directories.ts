@@ -169,6 +169,8 @@ const reproduciblePath =
 /** Probably a single file, which a volume never is. */
 const fileExtension = /[^/]\.\w{1,5}$|\/\.env$/;
 
+export const isReproduciblePath = (path: string): boolean => reproduciblePath.test(path);
+
 export const isCustomaryDataPath = (path: string): boolean =>
   customaryDataPath.test(path) && !reproduciblePath.test(path) && !fileExtension.test(path);
 

@@ -11,7 +11,7 @@ import { isSamePath } from '../../platform/host-paths.ts';
 import { readStoredJson, stackStateDir } from '../../platform/state-dir.ts';
 import { readProjectFileIn } from '../../systems/find/project-config.ts';
 
-type Project = Pick<ComposeProject, 'name' | 'folder' | 'file'>;
+type Project = Pick<ComposeProject, 'name' | 'folder'> & Partial<Pick<ComposeProject, 'file'>>;
 /** The answers are kept by the project's folder, because unrelated projects may have the same name. */
 type AnswersByFolder = Readonly<Record<string, JobAnswers>>;
 
@@ -44,6 +44,8 @@ async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: P
     ? null
     : await readProjectFileIn(process.cwd(), env, 'jobs');
   const answers = { ...inProjectFolder?.jobs, ...(inCurrentFolder?.project === name && inCurrentFolder.jobs) };
+  if (file === undefined) return answers;
+
   const names = file.services.map((service) => service.name);
   for (const job of Object.keys(answers).filter((key) => !names.includes(key)))
     warnOnce(
@@ -55,6 +57,12 @@ async function readTeamAnswers(env: NodeJS.ProcessEnv, { name, folder, file }: P
 /** The project file wins, so that it can change a remembered answer. @throws StackError `usage` if its `jobs` cannot be read */
 export async function readJobAnswers(env: NodeJS.ProcessEnv, project: Project): Promise<JobAnswers> {
   return { ...readStored(pathOf(env, project))[project.folder], ...(await readTeamAnswers(env, project)) };
+}
+
+/** Lists the services that are marked `manual`, for a project whose Compose files cannot be read. @throws StackError `usage` */
+export async function listManualJobs(env: NodeJS.ProcessEnv, name: string, folder: string): Promise<readonly string[]> {
+  const answers = await readJobAnswers(env, { name, folder });
+  return Object.keys(answers).filter((job) => answers[job] === 'manual');
 }
 
 /** Lists the services under `jobs` in the project file, which always count as jobs. @throws StackError `usage` */

@@ -7,7 +7,7 @@ import { findUnsetVariable } from '../../platform/compose/project/dry-run.ts';
 import type { PlanTable } from '../../systems/contract/actions/types.ts';
 import { type Draft as CallDraft, findImageWork, isComposeCall } from './calls.ts';
 import type { Preview } from './preview.ts';
-import { exists } from './select.ts';
+import { exists, hasEnded, isUp } from './select.ts';
 import type { PlannedChange, ProjectPlan, ServiceFacts } from './types.ts';
 
 type Draft = CallDraft &
@@ -312,15 +312,22 @@ function describeExceptions({ facts, request, selection, created, explained }: D
   return sentences;
 }
 
-function describeJobs({ request, selection: { keptJobs, skippedJobs, targets } }: Draft): readonly string[] {
-  const failed = keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => exitCode !== 0));
+function describeJobs({ request, selection }: Draft): readonly string[] {
+  const { keptJobs, skippedJobs, targets, scope, open } = selection;
+  const failed = keptJobs.filter(({ containers }) => containers.some(({ exitCode }) => Boolean(exitCode)));
+  const ended = skippedJobs.filter(hasEnded);
+  const unstarted = skippedJobs.filter((job) => !hasEnded(job));
+  const outdated = scope.filter((job) => job.isManual && isUp(job) && job.differences.length > 0 && !open.has(job));
   const repeated = request.repeatsJobs && !request.builds ? targets.filter(({ isJob }) => isJob) : [];
   const unbuilt = repeated.filter(({ image }) => image.isBuilt && image.exists);
   const sentences: string[] = [];
-  if (skippedJobs.length > 0)
+  if (ended.length > 0)
+    sentences.push(`Does not run the manual job ${formatNames(ended)}. To run it, use "Run again" or up --service.`);
+  if (unstarted.length > 0)
     sentences.push(
-      `Does not run the manual job ${formatNames(skippedJobs)}. To run it, use "Run again" or up --service.`,
+      `Does not run the manual job ${formatNames(unstarted)}, because the project has data. To run it, use "Start service" or up --service.`,
     );
+  if (outdated.length > 0) sentences.push(`Does not update the manual job ${formatNames(outdated)}, which is running.`);
   if (failed.length > 0)
     sentences.push(`The last run of ${formatNames(failed)} failed, and this plan does not change that.`);
   if (unbuilt.length > 0)

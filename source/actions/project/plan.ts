@@ -1,11 +1,12 @@
 /** Makes a plan from a request, and from what Compose's dry runs answer. It reads nothing by itself. */
 import { formatList, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
 import { completeCalls, type Draft, listImageCalls } from './calls.ts';
 import { listCertainChanges, listPossibleChanges, makesContainer } from './changes.ts';
 import { describePlan } from './describe.ts';
 import { checkImageCall, type DryRun, type Preview, previewCreations } from './preview.ts';
 import { listStagedSteps } from './recovery/stages.ts';
-import { selectServices } from './select.ts';
+import { exists, hasFinished, selectServices } from './select.ts';
 import type {
   Blocker,
   PlannedChange,
@@ -55,6 +56,7 @@ export async function planProjectChange(
     project: facts.name,
     ...steps,
     offeredJobs: selection.offeredJobs.map(({ name }) => name),
+    absentJobs: selection.keptJobs.filter((job) => !exists(job)).map(({ name }) => name),
     ...describePlan({ ...draft, ...steps, previews, created, explained }),
     blockers: blocker === null ? [] : [blocker],
   };
@@ -119,16 +121,32 @@ function listExplainedServices(
 }
 
 /** Returns the first reason why the plan cannot run. */
-function findBlocker(
-  { facts, request }: Draft,
-  changes: readonly PlannedChange[],
-  previews: readonly Preview[],
-): Blocker | null {
+function findBlocker(draft: Draft, changes: readonly PlannedChange[], previews: readonly Preview[]): Blocker | null {
+  const { facts, request } = draft;
   for (const service of findServices(facts, changes.filter(makesContainer))) {
     const blocker = findMissingVariableOrImage(service, request);
     if (blocker !== null) return blocker;
   }
-  return previews.find(({ blocker }) => blocker !== null)?.blocker ?? null;
+  return findUnfinishedJob(draft, changes) ?? previews.find(({ blocker }) => blocker !== null)?.blocker ?? null;
+}
+
+/** A service does not start without a job that it waits for, if that job's container shows that its work is not done. */
+function findUnfinishedJob({ facts, selection }: Draft, changes: readonly PlannedChange[]): Blocker | null {
+  const starts = changes.filter(
+    (change) => change.outcome !== 'stopped' && (makesContainer(change) || change.kind === 'start'),
+  );
+  for (const { name } of selection.keptJobs.filter((job) => exists(job) && !hasFinished(job))) {
+    const waiting = findServices(facts, starts).find(({ dependsOn }) =>
+      dependsOn.some(
+        ({ service, condition, isRequired }) => service === name && condition === 'completed' && isRequired,
+      ),
+    );
+    if (waiting === undefined) continue;
+    const problem = `cannot start ${waiting.name}: it waits for the manual job ${name}, which has not completed`;
+    const hint = `that job may change the project's data, so select it with "Start service" or ${shell`up --service ${name}`}, or use up --run-jobs`;
+    return { code: 'precondition.manual-job', message: sanitizeLine(`${problem}; ${hint}`) };
+  }
+  return null;
 }
 
 /** Compose may notice a missing variable or image only after it has stopped the old container. */

@@ -27,6 +27,7 @@ import { traitsOf } from '../../platform/compose/project/traits.ts';
 import { findWatchLockHolder } from '../../platform/compose/watch-lock.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readJobAnswers, withDeclaredJobs } from '../jobs/answers.ts';
+import { hasProjectData } from '../jobs/project-data.ts';
 import { planDepartures } from './departures.ts';
 import { toServiceFacts } from './facts.ts';
 import { describeIgnoredEdits } from './ignored-edits.ts';
@@ -93,19 +94,22 @@ export async function prepareChange(
   const services = await resolveServices(reader, launch, [...profiles, ...namedProfiles], request.values ?? 'keep');
   const inputs = [...new Set(services.map(({ input }) => input))];
   const dryRun = createDryRun(engine, inputs);
-  const [{ version }, recovery, watch] = await Promise.all([
+  const manualJobs = services.filter(({ isJob, declared }) => isJob && jobs[declared.name] === 'manual');
+  const [{ version }, recovery, watch, hasData] = await Promise.all([
     engine.compose(),
     readRecoveryFacts(reader, services),
     findWatchLockHolder(project.name, engine.env),
+    !manualJobs.every(hasFinished) && hasProjectData(engine.platform, project.name, services),
   ]);
 
   const toFacts = (differences: ReadonlyMap<string, readonly Difference[]>): ProjectFacts => ({
     ...describeProject(launch, profiles, version),
+    hasData,
     hookRunners: all.filter(({ origin }) => origin.isHookRunner).map(({ container }) => container.name),
     warnings: [...new Set(services.flatMap(({ config }) => config.warnings ?? []))],
     services: services.map((service) => ({
       ...recovery.describe(service),
-      isManual: service.isJob && jobs[service.declared.name] === 'manual',
+      isManual: manualJobs.includes(service),
       ...toServiceFacts(service, {
         engine,
         request,
@@ -133,6 +137,10 @@ export async function prepareChange(
   const plan = await planProjectChange(facts, request, dryRun);
   return { ...change, plan: await checkPlan(plan, change, all, recovery.networks) };
 }
+
+const hasFinished = ({ containers }: ResolvedLaunchService): boolean =>
+  containers.length > 0 &&
+  containers.every(({ container }) => container.state === 'exited' && container.exitCode === 0);
 
 /** Adds the departures, and what the engine's containers, ports and volumes mean for the plan. */
 async function checkPlan(

@@ -7,6 +7,7 @@
  * | a manual scale, a profile that is on by hand | stays                          | `--scale`, `--profile` |
  * | a dependency that runs                       | is not restarted               | leaving it out         |
  * | a finished job that is marked `manual`       | is not repeated                | leaving it out         |
+ * | any `manual` job, once the project has data  | does not run                   | leaving it out         |
  * | a value that paws-top saw a shell set        | stays                          | the environment        |
  * | a service that is tied to a replaced one     | follows it, even if not named  | naming it              |
  *
@@ -29,7 +30,7 @@ export type Selection = {
   readonly replaced: Services;
   /** Running services that ask to restart with one that is replaced. */
   readonly restarted: Services;
-  /** The finished jobs that are left out. */
+  /** The jobs that are left out: finished ones, and manual ones that could overwrite data. */
   readonly keptJobs: readonly ServiceFacts[];
   /** The `keptJobs` that Compose alone would run. */
   readonly skippedJobs: readonly ServiceFacts[];
@@ -47,9 +48,9 @@ export const exists = ({ containers }: ServiceFacts): boolean => containers.leng
 export const isEnabled = ({ profiles }: ServiceFacts, active: readonly string[]): boolean =>
   profiles.length === 0 || profiles.some((profile) => active.includes(profile));
 /** A job has *ended* if all its containers have exited, and has *finished* if they all did so with status 0. */
-const hasEnded = (service: ServiceFacts): boolean =>
+export const hasEnded = (service: ServiceFacts): boolean =>
   service.isJob && exists(service) && service.containers.every(({ state }) => state === 'exited');
-const hasFinished = (service: ServiceFacts): boolean =>
+export const hasFinished = (service: ServiceFacts): boolean =>
   hasEnded(service) && service.containers.every(({ exitCode }) => exitCode === 0);
 
 export function selectServices(facts: ProjectFacts, request: ProjectRequest): Selection {
@@ -61,24 +62,33 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const isComposeTarget = (service: ServiceFacts): boolean =>
     request.services?.includes(service.name) ?? isEnabled(service, facts.profiles);
 
+  const isChosen = (service: ServiceFacts): boolean => request.repeatsJobs === true && targets.includes(service);
+  /** Whether it is a manual job that could overwrite data. It may have run before, whatever its container shows. */
+  const endangersData = (service: ServiceFacts): boolean =>
+    service.isManual === true && facts.hasData === true && !isChosen(service);
+  /** A replacement would run such a job from its beginning. */
+  const mustRunOn = (service: ServiceFacts): boolean => endangersData(service) && isUp(service) && !request.runsJobs;
+
   /** Whether the service is a job that need not run for its own sake. */
   function isDone(service: ServiceFacts): boolean {
-    if (!hasEnded(service) || (request.repeatsJobs && targets.includes(service))) return false;
-    // A manual job that has failed is tried again if its profile is on.
+    if (endangersData(service)) return !isUp(service);
+    if (!hasEnded(service) || isChosen(service)) return false;
+    // Without data, a manual job that has failed is tried again if its profile is on.
     if (service.isManual) return hasFinished(service) || !isEnabled(service, facts.profiles);
     return !isComposeTarget(service);
   }
 
   const wanted = targets.filter((service) => !isDone(service));
   const dependencies = dependenciesOf(wanted);
-  const isDeclined = (job: ServiceFacts): boolean => job.isManual === true && hasFinished(job) && !request.runsJobs;
+  const isDeclined = (job: ServiceFacts): boolean =>
+    job.isManual === true && (hasFinished(job) || endangersData(job)) && !request.runsJobs;
   const isKept = (service: ServiceFacts): boolean =>
     isDone(service) && (isDeclined(service) || !dependencies.includes(service));
   const scope = [...new Set([...targets, ...dependencies.filter((service) => service.isJob || !isUp(service))])];
-  const replaceable = scope.filter((service) => !isKept(service));
+  const replaceable = scope.filter((service) => !isKept(service) && !mustRunOn(service));
   const replaced = selectReplaced(facts, request, targets, replaceable);
 
-  const dueJobs = dependencies.filter((service) => hasEnded(service) && !isKept(service));
+  const dueJobs = dependencies.filter((service) => (hasEnded(service) || isDone(service)) && !isKept(service));
   const requested = wanted.filter((service) => request.starts === 'all' || isDueToStart(service, replaced));
   const starting = [...requested, ...dueJobs, ...[...replaced].filter(isUp)];
   const needed = dependenciesOf(starting).filter((service) => !isKept(service));
@@ -86,7 +96,10 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const keptJobs = scope.filter((service) => isKept(service) && !running.has(service));
 
   const isOpen = (service: ServiceFacts): boolean =>
-    !keptJobs.includes(service) && !service.isUninspected && (exists(service) || running.has(service));
+    !keptJobs.includes(service) &&
+    !mustRunOn(service) &&
+    !service.isUninspected &&
+    (exists(service) || running.has(service));
   const restartsWithReplaced = ({ dependsOn }: ServiceFacts): boolean =>
     [...replaced].some(
       (other) => running.has(other) && dependsOn.some(({ service, restarts }) => restarts && service === other.name),
@@ -94,6 +107,11 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
   const servers = facts.services.filter((service) => isUp(service) && !service.isJob && !replaced.has(service));
   const appliesScale = (service: ServiceFacts): boolean =>
     request.replaces === 'changed' && scope.includes(service) && running.has(service);
+  function scaleOf(service: ServiceFacts): number {
+    // With a scale of 0, Compose creates no container for a job that is left out, and still records who depends on it.
+    if (keptJobs.includes(service) && !exists(service)) return 0;
+    return (appliesScale(service) ? service.editedScale : null) ?? service.scale;
+  }
   return {
     targets,
     scope,
@@ -104,7 +122,7 @@ export function selectServices(facts: ProjectFacts, request: ProjectRequest): Se
     keptJobs,
     skippedJobs: keptJobs.filter((job) => isComposeTarget(job) || dependencies.includes(job)),
     offeredJobs: keptJobs.filter((job) => dependencies.includes(job)),
-    scaleOf: (service) => (appliesScale(service) ? service.editedScale : null) ?? service.scale,
+    scaleOf,
     dependenciesOf,
   };
 }

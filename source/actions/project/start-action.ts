@@ -13,6 +13,7 @@ import { selectProject } from '../../platform/compose/project/select.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
 import { createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
+import { listManualJobs } from '../jobs/answers.ts';
 import { waitForStackHealthy } from '../stack-healthy.ts';
 import { describeResumeToGuard, orderContainers, startInOrder } from '../start-in-order.ts';
 import { defaultIncludedProfile } from './included/checks.ts';
@@ -25,7 +26,12 @@ const request = { starts: 'all', replaces: 'none' } as const;
 type Start =
   | { readonly kind: 'project' }
   | { readonly kind: 'included'; readonly project: ComposeProject }
-  | { readonly kind: 'containers'; readonly rows: readonly ContainerRow[]; readonly reason: string };
+  | {
+      readonly kind: 'containers';
+      readonly rows: readonly ContainerRow[];
+      readonly skipped: readonly ContainerRow[];
+      readonly reason: string;
+    };
 
 /** Decides, once for each dialog, which of the three kinds of start applies. */
 const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Promise<Start> => {
@@ -33,7 +39,7 @@ const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Pr
   const stopped = existing.filter(({ state }) => ['exited', 'created', 'dead'].includes(state));
   const rows = stopped.filter(({ isJob, exitCode }) => !(isJob && exitCode === 0));
   if (existing.length > 0 && existing.every(({ service }) => service === null))
-    return { kind: 'containers', rows, reason: 'they belong to no Compose project' };
+    return { kind: 'containers', rows, skipped: [], reason: 'they belong to no Compose project' };
 
   try {
     const [{ project }] = await Promise.all([dependencies.compose(), dependencies.engine.compose()]);
@@ -41,9 +47,19 @@ const starts = createPlanStore(async ({ dependencies, stackState }, _: null): Pr
   } catch (error) {
     // The files may be on the engine's machine, or Compose absent, as with podman-compose. Containers can still start.
     if (!(error instanceof StackError) || error.kind !== 'precondition' || rows.length === 0) throw error;
-    return { kind: 'containers', rows, reason: error.message };
+    const manualJobs = await findManualJobs(dependencies);
+    const skipped = rows.filter(({ service }) => manualJobs.includes(service ?? ''));
+    if (skipped.length === rows.length) throw error;
+    return { kind: 'containers', rows: rows.filter((row) => !skipped.includes(row)), skipped, reason: error.message };
   }
 });
+
+/** Without Compose, the containers' labels tell in which folder the project file is. */
+async function findManualJobs(dependencies: ActionContext['dependencies']): Promise<readonly string[]> {
+  const folders = (await dependencies.containers()).map(({ origin }) => origin.folder);
+  const folder = folders.find((path) => path !== undefined) ?? process.cwd();
+  return listManualJobs(dependencies.env, dependencies.project, folder);
+}
 
 /** Begins the id of a choice that only selects another Compose file. The file's path follows. */
 const fileChoicePrefix = 'file:';
@@ -96,6 +112,7 @@ async function previewSelected(context: ActionContext): Promise<ActionPreview> {
         ...order.effects,
         `Starts ${formatFullList(start.rows.map(displayName))} and waits until the stack is healthy.`,
         `Their dependencies are unknown, and a job among them runs again: ${start.reason}.`,
+        ...start.skipped.map((row) => `Does not run the manual job ${displayName(row)}.`),
       ],
       commands: start.rows.map(({ name }) => `POST /containers/${name}/start`),
       choices: [{ id: 'go', label: 'start' }],

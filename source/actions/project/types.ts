@@ -94,7 +94,7 @@ export type ServiceFacts = {
   readonly declaredScale: number;
   readonly isJob: boolean;
   readonly sign?: ServiceSign | undefined;
-  /** The user has marked the job `manual`, so it runs again only if it is selected. */
+  /** The user has marked the job `manual`, so it runs only if it is selected, or if the project has no data yet. */
   readonly isManual?: boolean;
   /** The service was not in the file at the last start, as far as is known. */
   readonly isNew: boolean;
@@ -127,6 +127,8 @@ export type ProjectFacts = {
   readonly services: readonly ServiceFacts[];
   /** The containers whose services the files no longer define. */
   readonly orphans: readonly Pick<PlannedChange, 'container' | 'service'>[];
+  /** The project has data that a manual job could overwrite. It is read only if such a job has not finished. */
+  readonly hasData?: boolean;
   /** The containers of `pre_start` hooks that have failed or have yet to run. Compose removes them as it sees fit. */
   readonly hookRunners?: readonly string[];
   /** The active profiles that COMPOSE_PROFILES does not name. */
@@ -203,6 +205,8 @@ export type ProjectPlan = {
   readonly reconnections: readonly Reconnection[];
   /** The jobs that `runsJobs` would add. */
   readonly offeredJobs: readonly string[];
+  /** The manual jobs that are left out and have no container, so that no wait may expect one. */
+  readonly absentJobs: readonly string[];
   /** Sentences for the user: what cannot be kept, every change, then what is kept. */
   readonly effects: readonly string[];
   /** The `effects` that say that something cannot be kept. */

@@ -200,7 +200,7 @@ function waitForVerdict(context: Context, change: PreparedChange): Promise<reado
   const { project, progress } = context;
   progress.done('');
   const services = servicesInAnyProfile(project.file, change.facts.profiles);
-  return waitForStack({ ...context, services });
+  return waitForStack({ ...context, services: services.filter(({ name }) => !change.plan.absentJobs.includes(name)) });
 }
 
 /** Prints the closing line, unless only some services were started. */

@@ -38,6 +38,76 @@ test('up repeats every job that is not manual', async () => {
   expect(await expectChange(project, 'up .', { 'seed-1': 'start' })).toContain('manual job migrate');
 });
 
+const writer = (volume: string) => ({ ...job, command: ['sh', '-c', 'echo ran >> /data/log'], volumes: [volume] });
+
+/** `web` waits for the manual job `seed`, which writes to their volume. */
+function createSeededProject(): OwnProject {
+  const seed = writer('data:/data');
+  const web = { ...server, ...after('seed'), volumes: seed.volumes };
+  return projectOf({
+    'compose.yaml': { services: { seed, web, reset: { ...seed, profiles: ['danger'] } }, volumes: { data: null } },
+    '.paws-top.yaml': { jobs: { seed: 'manual', reset: 'manual' } },
+  });
+}
+
+test('up runs a manual job only while the volumes are empty', async () => {
+  const project = createSeededProject();
+  // As a pull does, this creates the volume and no container.
+  await project.compose('up --no-start --scale seed=0 --scale web=0');
+  await expectChange(project, 'up .', { 'seed-1': created, 'web-1': created });
+
+  await project.compose('down');
+  expect(await expectChange(project, 'up . --yes', { 'web-1': created })).toContain('manual job seed');
+  await expectChange(project, 'up . --yes', {});
+  await project.compose('down --volumes');
+  await expectChange(project, 'up . --yes', { 'seed-1': created, 'web-1': created });
+});
+
+test('after down, a manual job runs by its name, and not for a profile, a start or a dependent', async () => {
+  const project = createSeededProject();
+  await project.compose('up -d');
+  await project.compose('down');
+  await expectChange(project, 'up danger --yes', { 'web-1': created });
+  for (const line of ['start web --yes', 'profile --add danger --yes', 'run --rm --yes web true', 'run --rm seed'])
+    expect((await project.paws(line)).code, line).toBe(0);
+  expect(await project.exec('web', 'cat', '/data/log')).toBe('ran\nran');
+});
+
+test('after down, u starts the project without its manual job, and offers it', async () => {
+  const project = createSeededProject();
+  await project.compose('up -d');
+  await project.compose('down');
+  const press = open(project);
+  await press([], /web .*not started/);
+  await press(['u'], /› start.*also run seed/s);
+  const { events } = await project.watch(() => press(['Enter'], /Done after/));
+  expect(events).toEqual({ 'web-1': created });
+});
+
+test("a host folder's files keep a manual job from running, but not at the first start", async () => {
+  const services = { seed: writer('./files:/data'), web: { ...server, depends_on: ['seed'] } };
+  const project = projectOf({
+    'compose.yaml': { services },
+    '.paws-top.yaml': { jobs: { seed: 'manual' } },
+    'files/seed.sql': '',
+  });
+  await expectChange(project, 'up .', { 'seed-1': created, 'web-1': created });
+  await project.compose('down');
+  await expectChange(project, 'up . --yes', { 'web-1': created });
+  expect((await project.paws('status')).code).toBe(0);
+});
+
+test('a manual job that has failed is not repeated, and holds up the service that waits for it', async () => {
+  const seed = { ...writer('data:/data'), command: ['sh', '-c', 'test -e /data/tried || ! touch /data/tried'] };
+  const project = projectOf({
+    'compose.yaml': { services: { seed, web: { ...server, ...after('seed') } }, volumes: { data: null } },
+    '.paws-top.yaml': { jobs: { seed: 'manual' } },
+  });
+  expect((await project.paws('up .')).code).toBe(1);
+  expect(await expectChange(project, 'up . --yes', {}, 1)).toContain('--run-jobs');
+  await expectChange(project, 'up . --run-jobs --yes', { 'seed-1': 'start', 'web-1': 'start' });
+});
+
 test('U applies the new migration', async () => {
   const project = await startShop();
   await project.compose('build');

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { isHarmlessStart } from '../../../source/actions/project/consent.ts';
 import { summariseChanges } from '../../../source/actions/project/describe.ts';
 import { planProjectChange } from '../../../source/actions/project/plan.ts';
@@ -24,8 +24,12 @@ const shop = (jobs: Facts) => [
   serviceWith('web', ['running'], after('migrate')),
 ];
 
-async function prepare(services: readonly ServiceFacts[], flags: Request = {}): Promise<PreparedChange> {
-  const facts = projectWith(services);
+async function prepare(
+  services: readonly ServiceFacts[],
+  flags: Request = {},
+  hasData = false,
+): Promise<PreparedChange> {
+  const facts = { ...projectWith(services), hasData };
   const request = { services: null, starts: 'all', replaces: 'changed', ...flags } as const;
   const plan = await planProjectChange(facts, request, async () => ({
     hasSucceeded: false,
@@ -35,7 +39,7 @@ async function prepare(services: readonly ServiceFacts[], flags: Request = {}): 
 }
 
 const summarise = ({ plan }: PreparedChange): string =>
-  plan.changes.map(({ kind, service }) => `${kind} ${service}`).join(', ');
+  plan.blockers[0]?.code ?? plan.changes.map(({ kind, service }) => `${kind} ${service}`).join(', ');
 
 test.for<[string, Facts, Request, string]>([
   ['no answer', {}, {}, 'start migrate, start seed'],
@@ -73,10 +77,43 @@ test('only a manual job needs consent to run again', async () => {
 
 test.each([
   ['at the first start', true],
-  ['after down', false],
-])('a manual job without a container, %s', async (_, isNew) => {
+  ['after down --volumes', false],
+])('a manual job without a container or data, %s', async (_, isNew) => {
   const change = await prepare([serviceWith('seed', [], { isJob: true, isNew, ...manual })]);
   expect([summarise(change), isHarmlessStart(change)]).toEqual(['create seed', isNew]);
+});
+
+describe('in a project that has data', () => {
+  type States = Parameters<typeof serviceWith>[1];
+  const project = (jobs: States, web: States, facts: Facts = {}) => [
+    ...['migrate', 'seed'].map((name) => serviceWith(name, jobs, { isJob: true, ...manual, ...facts })),
+    serviceWith('web', web, after('migrate')),
+  ];
+
+  test.for<[string, Request, string]>([
+    ['up', {}, 'create web'],
+    ['a plain start', { replaces: 'none' }, 'create web'],
+    ['applying the files', { starts: 'new' }, ''],
+    ['a profile', { services: ['migrate', 'seed', 'web'], replaces: 'none' }, 'create web'],
+    ['a service that waits for it', { services: ['web'], repeatsJobs: true }, 'create web'],
+    ['the dependencies of run', { services: ['migrate'], replaces: 'none' }, ''],
+    ['--run-jobs', { runsJobs: true }, 'create migrate, create web'],
+    ['its own name', { services: ['seed'], repeatsJobs: true }, 'create seed'],
+  ])('a manual job without a container, for %s', async ([, request, changes]) => {
+    for (const isNew of [true, false])
+      expect(summarise(await prepare(project([], [], { isNew }), request, true))).toBe(changes);
+  });
+
+  test.for<[string, States, States, Request, string]>([
+    ['has failed', [1], ['running'], {}, ''],
+    ['has failed, and holds up a service', [1], ['created'], {}, 'precondition.manual-job'],
+    ['has never started, and holds up a service', ['created'], [], {}, 'precondition.manual-job'],
+    ['has failed, for --run-jobs', [1], ['created'], { runsJobs: true }, 'replace migrate, start web'],
+    ['is running', ['running'], ['running'], {}, ''],
+    ['is gone, for J', [], ['running'], { starts: 'new', runsJobs: true }, 'create migrate'],
+  ])('a manual job with a new image that %s', async ([, jobs, web, request, changes]) => {
+    expect(summarise(await prepare(project(jobs, web, rebuilt), request, true))).toBe(changes);
+  });
 });
 
 test.for<[string, Facts, Request, string]>([

@@ -48,6 +48,7 @@ export function planProfile(stack: StackFacts, profile: string): ProfilePlan {
         reconnections: [],
         possibleChanges: [],
         offeredJobs: [],
+        absentJobs: [],
         calls,
         commands: calls.map(({ profiles, args, services }) =>
           formatComposeCommand(project, profiles, [...args, ...services]),

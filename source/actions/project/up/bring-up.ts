@@ -63,7 +63,7 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
   const { project, cleanUp } = await prepareStart(given, listServices(given));
   const context = { ...given, project };
   const services = listServices(context);
-  const { staying } = await startProfile(context, services).catch((error: unknown) => {
+  const { staying, absentJobs } = await startProfile(context, services).catch((error: unknown) => {
     // An engine that has just started, or the Compose of an interrupted run, may still be starting containers.
     const isRace =
       error instanceof StackError && ['precondition.plan-changed', 'rejected.plan-deviation'].includes(error.code);
@@ -72,7 +72,8 @@ export async function bringUp(given: BringUpContext): Promise<UpContext['project
     return startProfile(context, services);
   });
 
-  const waitOptions = { ...context, platform: setup.platform, services };
+  const awaited = services.filter(({ name }) => !absentJobs.includes(name));
+  const waitOptions = { ...context, platform: setup.platform, services: awaited };
   // Containers outside the profile, including the temporary ones, are removed once the profile's own are healthy.
   const leaving = listDepartures(project, staying, await readServiceContainers(setup.platform, project.name));
   if (leaving.length > 0) {

@@ -58,7 +58,10 @@ export function describeServices(input: Input): ExpectedServices & { readonly fa
   const serverNames = started.filter((service) => !service.isJob).map(({ name }) => name);
   const active = [...servicesInAnyProfile(file, profiles), ...inferActiveProfile(file, serverNames, profiles).expected];
   const possiblyActive = new Set([...active, ...servicesInAnyProfile(file, lastStart?.profiles ?? [])]);
-  const missing = absent.filter((service) => possiblyActive.has(service.declared) && isNeeded(service, existing, file));
+  // `up` leaves a manual job without a container, also if another service depends on it.
+  const missing = absent
+    .filter(({ declared }) => input.projectFile?.jobs?.[declared.name] === undefined)
+    .filter((service) => possiblyActive.has(service.declared) && isNeeded(service, existing, file));
   const unneeded = absent.filter((service) => !missing.includes(service));
   const notStarted = unneeded.filter(({ declared }) => active.includes(declared));
   const inactive = unneeded.filter((service) => !notStarted.includes(service));
