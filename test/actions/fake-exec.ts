@@ -2,6 +2,7 @@ import { Duplex } from 'node:stream';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { Capabilities, ExecOptions } from '../../source/platform/platform.ts';
+import type { DumpScope } from '../../source/systems/postgres/backup/dump-scope.ts';
 import { containerWith } from '../platform/containers.ts';
 
 export type FakeProcess = {
@@ -62,3 +63,28 @@ export const fakePatroniMember = (
   },
   details: containerWith({ container: { name: `paws-${name}-1` }, env: { PATRONI_REWIND_USERNAME: 'rewinder' } }),
 });
+
+/** What a superuser sees of the server of `sampleDump`. */
+export const superuserScope: DumpScope = {
+  role: 'postgres',
+  isSuperuser: true,
+  readsPasswords: true,
+  current: 'postgres',
+  hasTables: false,
+  databases: ['postgres', 'paws', 'template1'].map((name) => ({
+    name,
+    allowsConnections: true,
+    isReadable: true,
+    hasSubscriptions: false,
+  })),
+};
+
+/** Answers the query that precedes a backup, and passes any other process to `act`. */
+export const answerScopeQuery =
+  (act: (process: FakeProcess) => void, scope = superuserScope) =>
+  (process: FakeProcess): void => {
+    if (process.argv.some((word) => word.includes('readsPasswords'))) {
+      process.writeStdout(JSON.stringify(scope));
+      process.exit(0);
+    } else act(process);
+  };

@@ -163,29 +163,72 @@ describe('backup', () => {
     expect(readFileSync(join(folder, 'all.sql'), 'utf8')).toMatch(/SCRAM-SHA-256.*private.*first order/s);
   });
 
-  test('an ordinary role dumps its own database, and is told what is left out', async () => {
-    const { code, stdout } = await paws(['backup', 'app.sql', address()]);
-    expect(code).toBe(0);
-    expect(stdout).toMatch(/postgres and s\*.*passwords/);
+  test('an ordinary role is refused a partial backup, and the advice gives a whole one of its database', async () => {
+    const { code, stderr } = await paws(['backup', 'app.sql', address()]);
+    const message = stderr.replaceAll(/\s+/g, ' ');
+    expect([code, message]).toEqual([1, expect.stringMatching(/postgres and s\*.*passwords/)]);
+    expect(existsSync(join(folder, 'app.sql'))).toBe(false);
+
+    const [advice = ''] = /--database \w+/.exec(message) ?? [];
+    expect(await paws(['backup', 'app.sql', ...advice.split(' '), address()])).toMatchObject({ code: 0 });
     const dump = readFileSync(join(folder, 'app.sql'), 'utf8');
     expect(dump).toContain('first order');
     expect(dump).not.toMatch(/SCRAM|private/);
 
     const restored = await paws(['restore', 'app.sql', '--yes', address()]);
-    expect(restored).toMatchObject({ code: 1, stderr: expect.stringContaining('Without containers') });
+    expect(restored).toMatchObject({ code: 1, stderr: expect.stringContaining('needs a container') });
   });
 
-  test("a backup that would leave out every application's database is refused", async () => {
+  test('a role that can read no database is told of --database', async () => {
     await postgres.query("create role guest login password 'guest'");
     const { code, stderr } = await paws(['backup', 'empty.sql', address('guest:guest').replace('/shop', '')]);
-    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('shop') });
+    expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(/shop.*--database/s) });
     expect(existsSync(join(folder, 'empty.sql'))).toBe(false);
   });
 
+  test('a database that allows no connections, which pg_dumpall would skip, is refused', async () => {
+    await postgres.query('create database archive allow_connections false');
+    onTestFinished(async () => void (await postgres.query('drop database archive')));
+    const { code, stderr } = await paws(['backup', 'closed.sql', address(`postgres:${postgresPassword}`)]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining('archive')]);
+    expect(existsSync(join(folder, 'closed.sql'))).toBe(false);
+  });
+
+  test('a subscription, which only a superuser dumps, is refused', async () => {
+    const options = 'connect = false, slot_name = none';
+    await postgres.query(
+      `create subscription feed connection 'dbname=none' publication feed with (${options})`,
+      'shop',
+    );
+    onTestFinished(async () => void (await postgres.query('drop subscription feed', 'shop')));
+    const args = ['backup', 'feed.sql', '--database', 'shop'];
+    expect(await paws([...args, address()])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('subscriptions'),
+    });
+    expect(await paws([...args, address(`postgres:${postgresPassword}`)])).toMatchObject({ code: 0 });
+    expect(readFileSync(join(folder, 'feed.sql'), 'utf8')).toContain('CREATE SUBSCRIPTION feed');
+  });
+
   test('a table that the role cannot read fails the backup, which leaves no file', async () => {
-    const { code, stderr } = await paws(['backup', 'denied.sql', address().replace('/shop', '/s*')]);
+    const { code, stderr } = await paws(['backup', 'denied.sql', '--database', 's*', address()]);
     expect([code, stderr]).toEqual([1, expect.stringContaining('permission denied')]);
     expect(readdirSync(folder).filter((name) => name.includes('denied'))).toEqual([]);
+  });
+
+  test("the screen offers an ordinary role's own database instead", async () => {
+    const terminal = openScreen([address()]);
+    await terminal.waitFor(/● OK/);
+    terminal.press('x');
+    await terminal.waitFor(/Back up database/);
+    typeLine(terminal, 'Back up');
+    await terminal.waitFor(/Ctrl\+U clears/);
+    terminal.press('\x15');
+    typeLine(terminal, 'screen.sql');
+    await terminal.waitFor(/would be incomplete.*› back up only shop/s);
+    terminal.press('Enter');
+    await terminal.waitFor(/screen\.sql: shop without roles/);
+    expect(readFileSync(join(folder, 'screen.sql'), 'utf8')).toContain('first order');
   });
 
   test('a pg_dumpall that is missing or too old is named', async () => {

@@ -148,7 +148,7 @@ export const backup = declareCommand({
   completion: 'file',
   flags: backupFlags,
   details:
-    'Runs pg_dumpall, which includes roles, or pg_dump for one database, in the container or else on this machine. The file is compressed if its name ends in .gz. A failed backup leaves no file. To go back to it, run "paws-top restore FILE", which needs a server in a container.',
+    'Runs pg_dumpall, which includes roles, or pg_dump for one database, in the container or else on this machine. The file is compressed if its name ends in .gz. A backup that fails, or would be incomplete, leaves no file. An ordinary role needs --database. To go back to it, run "paws-top restore FILE", which needs a server in a container.',
   exitCodes: mutatingExitCodes,
   examples: ['paws-top backup stack.sql.gz', 'paws-top backup before-migration.sql.gz --database shop'],
 });

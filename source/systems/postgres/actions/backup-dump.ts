@@ -3,14 +3,16 @@
  * not changed meanwhile.
  */
 import { addAbortSignal } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { writeFileAtomically } from '../../../base/atomic-file.ts';
+import { ignoreError } from '../../../base/debug.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { ActionDependencies } from '../../contract/actions/types.ts';
 import { gzipBatches } from '../backup/dump-gzip.ts';
 import { formatLabel } from '../backup/dump-label.ts';
+import { assertWholeDump, type DumpScope, dumpScopeSql } from '../backup/dump-scope.ts';
 import { formatSettingsSection } from '../backup/dump-settings.ts';
 import { DumpScanner, type DumpSummary, footerBytes } from '../backup/dump-summary.ts';
 import {
@@ -25,6 +27,7 @@ import { type PostgresSystemName, postgresServersIn } from '../servers.ts';
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;
+const scopeTimeoutMs = 15_000;
 const leaderCheckTimeoutMs = 15_000;
 /** Each write to zlib or the file waits for another thread, so the small chunks of a socket are joined first. */
 const batchBytes = 1024 * 1024;
@@ -66,12 +69,34 @@ export const startDumpInContainer = (
   argv: readonly string[],
 ): Promise<PostgresExecProcess> => execInPostgresContainer(dependencies, target, killOnDisconnectScript, argv);
 
+/** Asks in the container, because the dump's own login may work only there. @throws StackError */
+export async function readDumpScopeInContainer(
+  dependencies: ActionDependencies,
+  target: PostgresExecTarget,
+  signal: AbortSignal,
+): Promise<DumpScope> {
+  const argv = ['psql', '-XAtqw', `--command=select ${dumpScopeSql}`];
+  const { stdio, exitCode, stderrTail } = await execInPostgresContainer(dependencies, target, 'exec "$@"', argv);
+  const timeout = AbortSignal.timeout(scopeTimeoutMs);
+  addAbortSignal(AbortSignal.any([signal, timeout]), stdio);
+  const output = await text(stdio).catch(ignoreError('list the databases to back up', null));
+  if (signal.aborted) throw interruptedError(signal.reason);
+  if (output !== null && exitCode() === 0) return JSON.parse(output) as DumpScope;
+
+  const reason = timeout.aborted ? `no answer within ${scopeTimeoutMs / 1_000} s` : lastErrorLine(stderrTail());
+  throw new StackError(
+    'closed.dump-failed',
+    `cannot list the databases on ${target.member}: ${reason}; ${noBackupNote}`,
+  );
+}
+
 type DumpLeaderOptions = {
   readonly system: PostgresSystemName;
   readonly dependencies: ActionDependencies;
   readonly leader: { readonly member: string };
   /** The only database to dump. */
   readonly database?: string | undefined;
+  readonly scope: DumpScope;
   /** Starts pg_dumpall, or pg_dump for one database. */
   readonly start: () => Promise<PostgresExecProcess>;
   /** Starts `settingsDumpArgv` for the database `postgres`. */
@@ -87,6 +112,7 @@ type DumpLeaderOptions = {
  */
 export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<DumpSummary> {
   const { leader, path, signal, onBytes } = options;
+  assertWholeDump(options.scope, options.database);
   return writeFileAtomically(path, async (file) => {
     const process = await options.start();
     const scanner = new DumpScanner();
@@ -143,10 +169,11 @@ export async function dumpLeaderToFile(options: DumpLeaderOptions): Promise<Dump
 
 /** Adds to the end of a dump: a label if it has one database, or else the settings of the database `postgres`. */
 async function finishDump(tail: Buffer, summary: DumpSummary, options: DumpLeaderOptions): Promise<Buffer> {
-  const { database, dependencies } = options;
+  const { database, dependencies, scope } = options;
   if (!summary.complete) return tail;
   if (database !== undefined) return Buffer.concat([tail, Buffer.from(formatLabel(database, dependencies.project))]);
-  return summary.databases.some(({ name }) => name === 'postgres') ? insertSettings(tail, options) : tail;
+  // `summary` lacks the databases that follow a statement which its scanner cannot read.
+  return scope.databases.some(({ name }) => name === 'postgres') ? insertSettings(tail, options) : tail;
 }
 
 /** Returns the end of a dump with the settings of `postgres` before its footer. */

@@ -8,19 +8,34 @@ import { withLocalClient } from '../../clients/local-client.ts';
 import { backupScopeNote, type DumpOperations } from '../../contract/actions/operations.ts';
 import { cancelChoice, cancelledMessage, createActionPreview, refusedPreview } from '../../contract/actions/preview.ts';
 import { findMemberAccess } from '../../contract/actions/targets.ts';
-import type { Action, ActionChoice, ActionDependencies } from '../../contract/actions/types.ts';
+import type { Action, ActionChoice, ActionContext, ActionDependencies } from '../../contract/actions/types.ts';
+import { describeGaps, listDumpableDatabases } from '../backup/dump-scope.ts';
 import { settingsDumpArgv } from '../backup/dump-settings.ts';
 import { formatDatabaseOption } from '../backup/dump-statements.ts';
 import type { DumpSummary } from '../backup/dump-summary.ts';
-import { type LocalDumpPlan, planLocalDump, spawnLocalDump } from '../backup/local-dump.ts';
+import { readLocalDumpScope, spawnLocalDump } from '../backup/local-dump.ts';
 import { isRestorableName } from '../backup/restore-selection.ts';
 import { prepareLibpqClient } from '../local-client.ts';
 import type { PostgresSystem } from '../servers.ts';
-import { buildDumpArgv, dumpLeaderToFile, startDumpInContainer } from './backup-dump.ts';
+import { buildDumpArgv, dumpLeaderToFile, readDumpScopeInContainer, startDumpInContainer } from './backup-dump.ts';
 import { suggestBackupName } from './backup-names.ts';
 import { findPostgresPrimary, isPrimaryWithoutContainer, waitForPrimary } from './primary.ts';
 
-const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
+/** A limit is needed, because the dialog's choices do not scroll. */
+const maxOfferedDatabases = 5;
+
+/** A choice's id says whether it may replace the file, and after a colon, which database alone it backs up. */
+function createChoice(replaces: boolean, database?: string): ActionChoice {
+  const id = replaces ? 'replace' : 'go';
+  if (database === undefined) return { id, label: replaces ? 'replace it' : 'back up' };
+  const label = `${replaces ? 'replace it with' : 'back up'} only ${sanitizeLine(database)}`;
+  return { id: `${id}:${encodeURIComponent(database)}`, label };
+}
+
+function parseChoice(id: string): { readonly replaces: boolean; readonly database: string | undefined } {
+  const [verb, database] = id.split(':');
+  return { replaces: verb === 'replace', database: database && decodeURIComponent(database) };
+}
 
 function describeDump(path: string, summary: DumpSummary, member: string, database: string | undefined): string {
   const { databases, bytes, problem } = summary;
@@ -70,7 +85,8 @@ export async function selectDumpSource(
   return {
     member: leader.member,
     async write(path, options) {
-      const summary = await dumpLeaderToFile({ ...source, path, ...options });
+      const scope = await readDumpScopeInContainer(dependencies, leader, options.signal);
+      const summary = await dumpLeaderToFile({ ...source, scope, path, ...options });
       return describeDump(path, summary, leader.member, database);
     },
   };
@@ -87,25 +103,39 @@ function selectLocalDumpSource(
     member,
     async write(path, options) {
       const access = await findMemberAccess(dependencies, system.name, member);
-      const plan = await planLocalDump(access, env, database);
+      const scope = await readLocalDumpScope(access, env, database);
       const summary = await withLocalClient(prepareLibpqClient, { access, env }, (setup) => {
         // Append `dbname=...`, because libpq uses the last value of a keyword (manual, "Connection Strings").
         const connectTo = (name: string) =>
           setup.args.map((connection) => `${connection} ${formatDatabaseOption(name)}`);
         const argv = buildDumpArgv(dependencies.stackState(), member, database);
-        const connection = database === undefined ? setup.args : connectTo(database);
-        const start = async () => spawnLocalDump([...argv, ...plan.args, ...connection], setup.env);
+        const connection =
+          database === undefined ? [`--database=${scope.current}`, ...setup.args] : connectTo(database);
+        const start = async () => spawnLocalDump([...argv, ...connection], setup.env);
         const startSettings = async () => spawnLocalDump([...settingsDumpArgv, ...connectTo('postgres')], setup.env);
         const source = { system: system.name, dependencies, leader: { member }, database, start, startSettings };
-        return dumpLeaderToFile({ ...source, path, ...options });
+        return dumpLeaderToFile({ ...source, scope, path, ...options });
       });
-      return [describeDump(path, summary, member, database), ...describeOmissions(plan)].join('. ');
+      return describeDump(path, summary, member, database);
     },
   };
 }
 
-const describeOmissions = ({ omissions }: LocalDumpPlan): readonly string[] =>
-  omissions.length === 0 ? [] : [`Left out, because this role lacks the privileges: ${omissions.join('; ')}.`];
+/**
+ * Returns why a backup of all databases would be incomplete, and the databases to offer instead; null if it would be
+ * whole. A container's login is normally a superuser, so that is checked only when the backup runs. @throws StackError
+ */
+async function findAlternatives(
+  system: PostgresSystem,
+  { dependencies, stackState }: ActionContext,
+  leader: string,
+): Promise<{ readonly gaps: string; readonly databases: readonly string[] } | null> {
+  if (!isPrimaryWithoutContainer(system, stackState)) return null;
+  const scope = await readLocalDumpScope(await findMemberAccess(dependencies, system.name, leader), dependencies.env);
+  const gaps = describeGaps(scope);
+  const databases = listDumpableDatabases(scope).filter(isRestorableName).slice(0, maxOfferedDatabases);
+  return gaps === null ? null : { gaps, databases };
+}
 
 export const createBackupAction = (system: PostgresSystem): Action => ({
   id: `${system.name}.backup`,
@@ -122,7 +152,8 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
     suggest: suggestBackupName,
   },
   unavailable: (_target, state) => backupUnavailableReason(system, state),
-  async preview({ stackState, input, dependencies }) {
+  async preview(context) {
+    const { stackState, input } = context;
     if (input.trim() === '') return refusedPreview('enter a file name');
 
     const path = resolveUserPath(input.trim());
@@ -132,34 +163,45 @@ export const createBackupAction = (system: PostgresSystem): Action => ({
     const leader = stackState.report[system.name]?.leader ?? null;
     if (leader === null) return refusedPreview(`${system.title} has no ${system.leaderRole}`);
 
-    let localPlan: LocalDumpPlan | null = null;
-    if (isPrimaryWithoutContainer(system, stackState)) {
-      const access = await findMemberAccess(dependencies, system.name, leader);
-      localPlan = await planLocalDump(access, dependencies.env);
-    }
-    const argv = [...buildDumpArgv(stackState, leader), ...(localPlan?.args ?? [])];
+    const { gaps = null, databases: offered = [undefined] } = (await findAlternatives(system, context, leader)) ?? {};
+    if (offered.length === 0)
+      return refusedPreview(
+        `a backup would be incomplete: ${gaps}; \`paws-top backup FILE --database NAME\` saves one database`,
+      );
 
+    const place = isPrimaryWithoutContainer(system, stackState) ? 'this machine' : leader;
+    const formatCommand = (database: string | undefined): string => {
+      const argv = [...buildDumpArgv(stackState, leader, database), ...(database === undefined ? [] : [database])];
+      return sanitizeLine(`${joinShellWords(argv)}   # on ${place}, into ${path}`);
+    };
+    const choices = offered.map((database) => ({
+      ...createChoice(exists, database),
+      ...(offered.length > 1 && { commands: [formatCommand(database)] }),
+    }));
     return createActionPreview({
       effects: [
+        ...(gaps === null
+          ? []
+          : [`A backup of all databases would be incomplete: ${gaps}. You can back up one database, without roles.`]),
         `The backup is read from ${leader}, which keeps serving clients without blocking them.`,
         `It is saved as ${path}.`,
         backupScopeNote,
-        ...(localPlan === null ? [] : describeOmissions(localPlan)),
         ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],
-      commands: [`${joinShellWords(argv)}   # on ${localPlan === null ? leader : 'this machine'}, into ${path}`],
-      choices: exists ? [cancelChoice, replaceChoice] : [{ id: 'go', label: 'back up' }],
+      commands: offered.map(formatCommand),
+      choices: exists ? [cancelChoice, ...choices] : choices,
     });
   },
   async run({ dependencies, input, choice, signal, log }) {
     if (choice === cancelChoice.id) return cancelledMessage;
 
     const path = resolveUserPath(input.trim());
-    if (choice !== replaceChoice.id && (await checkOutputPath(path)).exists) {
+    const { replaces, database } = parseChoice(choice);
+    if (!replaces && (await checkOutputPath(path)).exists) {
       throw new StackError('precondition.file-exists', `${path} now exists; no backup was saved`);
     }
 
-    const { member, write } = await selectDumpSource(system, dependencies);
+    const { member, write } = await selectDumpSource(system, dependencies, database);
     log(`reading from ${member}`);
     return write(path, { signal });
   },

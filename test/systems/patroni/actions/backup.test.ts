@@ -8,8 +8,15 @@ import type { Action } from '../../../../source/systems/contract/actions/types.t
 import { isReplicationRestored } from '../../../../source/systems/patroni/leadership.ts';
 import { createBackupAction } from '../../../../source/systems/postgres/actions/backup.ts';
 import { createRestoreAction } from '../../../../source/systems/postgres/actions/restore.ts';
+import type { DumpScope } from '../../../../source/systems/postgres/backup/dump-scope.ts';
 import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-dependencies.ts';
-import { type FakeProcess, fakeExec, fakePatroniMember } from '../../../actions/fake-exec.ts';
+import {
+  answerScopeQuery,
+  type FakeProcess,
+  fakeExec,
+  fakePatroniMember,
+  superuserScope,
+} from '../../../actions/fake-exec.ts';
 import { sampleDump } from '../../../actions/sample-dump.ts';
 import { healthySnapshot, noLeader, withChanges } from '../../../helpers/snapshots.ts';
 import { createTestFolder } from '../../../helpers/temporary-folder.ts';
@@ -23,13 +30,13 @@ beforeEach(() => {
   folder = createTestFolder();
 });
 
-/** Sets up the healthy stack with patroni2 as leader. `act` simulates each process that is run in its container. */
-function setUp(act: (process: FakeProcess) => void) {
+/** Sets up the healthy stack with patroni2 as leader. `act` simulates each process but the query for `scope`. */
+function setUp(act: (process: FakeProcess) => void, scope: DumpScope = superuserScope) {
   const fake = fakeActionDependencies(healthySnapshot());
   const { access, details } = fakePatroniMember('patroni2');
   const dependencies = {
     ...fake.dependencies,
-    platform: { ...fake.dependencies.platform, exec: fakeExec(act) },
+    platform: { ...fake.dependencies.platform, exec: fakeExec(answerScopeQuery(act, scope)) },
     access: async () => [access],
     containers: async () => [details],
   };
@@ -74,6 +81,26 @@ test('dumps the leader to a file and passes the password only through the enviro
   expect(readdirSync(folder)).toEqual(['x.sql']);
   expect(processes[0]?.argv.join(' ')).not.toContain('hush-hush');
   expect(processes[0]?.env).toMatchObject({ PGPASSWORD: 'hush-hush', PGUSER: 'postgres' });
+});
+
+test('a backup that would lack a database is refused, and the error names the others', async () => {
+  const closed = { name: 'archive', allowsConnections: false, isReadable: true, hasSubscriptions: false };
+  const { run } = setUp(dumping, { ...superuserScope, databases: [...superuserScope.databases, closed] });
+  await expect(run(backupAction, 'x.sql')).rejects.toMatchObject({
+    code: 'precondition.partial-backup',
+    message: expect.stringMatching(/archive.*--database paws/),
+  });
+  expect(readdirSync(folder)).toEqual([]);
+});
+
+test('the settings of postgres are saved, also after a statement that only psql can load', async () => {
+  const { run } = setUp((process) => {
+    if (process.argv.includes('pg_dump')) return dumping(process);
+    process.writeStdout(sampleDump().replace('\\connect', '\\echo unknown\n$&'));
+    process.exit(0);
+  });
+  expect(await run(backupAction, 'x.sql')).toContain('Only psql can load it');
+  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toContain(setting);
 });
 
 test('compresses the dump if the file name ends in .gz', async () => {
