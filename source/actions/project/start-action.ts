@@ -106,11 +106,12 @@ async function previewSelected(context: ActionContext): Promise<ActionPreview> {
   if (start.kind === 'project') return previewChange(context, request, 'start');
   if (start.kind === 'containers') {
     const order = await orderContainers(context.dependencies, listNames(start.rows));
+    const wait = start.skipped.length === 0 ? ' and waits until the stack is healthy' : '';
     return createActionPreview({
       effects: [
         ...order.losses,
         ...order.effects,
-        `Starts ${formatFullList(start.rows.map(displayName))} and waits until the stack is healthy.`,
+        `Starts ${formatFullList(start.rows.map(displayName))}${wait}.`,
         `Their dependencies are unknown, and a job among them runs again: ${start.reason}.`,
         ...start.skipped.map((row) => `Does not run the manual job ${displayName(row)}.`),
       ],
@@ -144,6 +145,8 @@ export async function runStart(running: ActionRunContext): Promise<string> {
     start.kind === 'included'
       ? await startIncludedStack(running, start.project)
       : await startContainers(running, start.rows);
+  // A manual job that has not completed would keep the verdict from becoming ok.
+  if (start.kind === 'containers' && start.skipped.length > 0) return `${plural(count, 'container')} started`;
   await waitForStackHealthy(running, Date.now());
   return `${plural(count, 'container')} started; the stack is healthy`;
 }

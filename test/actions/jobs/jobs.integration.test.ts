@@ -1,4 +1,6 @@
 /** A project's jobs: when they run again, and what is no job. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Finding } from '../../../source/model/finding.ts';
 import type { Report } from '../../../source/model/report.ts';
@@ -106,6 +108,13 @@ test('a manual job that has failed is not repeated, and holds up the service tha
   expect((await project.paws('up .')).code).toBe(1);
   expect(await expectChange(project, 'up . --yes', {}, 1)).toContain('--run-jobs');
   await expectChange(project, 'up . --run-jobs --yes', { 'seed-1': 'start', 'web-1': 'start' });
+});
+
+test('without the Compose file, start leaves a manual job alone too', async () => {
+  const project = createSeededProject();
+  await project.compose('create');
+  rmSync(join(project.folder, 'compose.yaml'));
+  await expectChange(project, `start --yes --project ${project.name}`, { 'web-1': 'start' });
 });
 
 test('U applies the new migration', async () => {
