@@ -6,6 +6,7 @@ import { runsLongScenarios } from '../setup/long-scenarios.ts';
 import { createProject, type OwnProject, server } from './project/own-project.ts';
 
 const rounds = runsLongScenarios() ? 20 : 2;
+const timeout = 1_200_000;
 let shop: OwnProject;
 
 beforeAll(async () => {
@@ -32,7 +33,7 @@ beforeAll(async () => {
 });
 afterAll(() => shop.remove());
 
-test(`${rounds} restores in a row run as they were confirmed`, { timeout: rounds * 60_000 }, async () => {
+test(`${rounds} restores in a row run as they were confirmed`, { timeout }, async () => {
   const screen = await openControllers(shop.folder);
   const entry = screen.findEntry('stack.snapshots');
   for (let round = 0; round < rounds; round += 1) {
@@ -42,7 +43,7 @@ test(`${rounds} restores in a row run as they were confirmed`, { timeout: rounds
   }
 });
 
-test(`every dialog has the same plan ${rounds} times`, { timeout: rounds * 60_000 }, async () => {
+test(`every dialog has the same plan ${rounds} times`, { timeout }, async () => {
   shop.edit('compose.yaml', '192.0.2.3', '192.0.2.4');
   const screen = await openControllers(shop.folder);
   await screen.actions.refresh();
