@@ -95,7 +95,7 @@ function addGuard(action: Action): Action {
       if (refusal !== null) throw new StackError('precondition.action-refused', refusal);
       // Consent covers these very dangers. One that has changed in any detail since, such as in what is lost, is new.
       const isAccepted = (danger: Danger): boolean => dangers.some((accepted) => isDeepStrictEqual(accepted, danger));
-      return action.run({ ...context, choice, isAccepted });
+      return action.run({ ...context, choice, isAccepted, savedFirst: answer?.savedFirst });
     },
   };
 }

@@ -40,6 +40,7 @@ export type ProjectFile = {
   readonly rehearse?: NonNullable<z.output<typeof projectSchema>['rehearse']>;
   readonly commands?: readonly ProjectCommand[];
   readonly jobs?: JobAnswers;
+  readonly snapshots?: z.output<typeof projectSchema>['snapshots'];
   readonly logins?: readonly DeclaredLogin[];
   /** Used only if the file is given with --config, never if it is merely found in a folder. */
   readonly faults?: FaultSettings;
@@ -173,6 +174,7 @@ function toProjectFile(
     ...(file.rehearse && { rehearse: file.rehearse }),
     ...(file.commands && { commands: Object.entries(file.commands).map(([name, command]) => ({ name, ...command })) }),
     ...(file.jobs && { jobs: file.jobs }),
+    snapshots: file.snapshots,
     ...(logins && { logins }),
     ...(file.accept && { accepted: file.accept }),
     ...(file.faults && { faults: file.faults }),

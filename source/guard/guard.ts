@@ -52,8 +52,8 @@ type Cluster = {
   readonly stackChange: StackChange;
 };
 
-/** A danger, or a warning if `harm` is null. */
-type Remark = Danger | { readonly harm: null; readonly text: string };
+/** A danger, or a warning if `harm` is null. `savedFirst` is a container of which a snapshot must be saved. */
+type Remark = Danger | { readonly harm: null; readonly text: string; readonly savedFirst?: string };
 const dataLoss = (text: string, fix?: string): Remark =>
   fix === undefined ? { harm: 'data-loss', text } : { harm: 'data-loss', text: `${text}; ${fix}`, hasFix: true };
 const warning = (text: string): Remark => ({ harm: null, text });
@@ -72,9 +72,12 @@ export function guardChanges(
   const allRemarks = stackChanges.flatMap((stackChange) => assessChange(stackChange, state, storage));
   const remarksByText = new Map(allRemarks.map((remark) => [remark.text, remark]));
   const remarks = [...remarksByText.values()];
+  const warnings = remarks.filter((remark) => remark.harm === null);
+  const savedFirst = warnings.flatMap((remark) => remark.savedFirst ?? []);
   return {
     dangers: remarks.filter(isDanger),
-    warnings: remarks.filter(({ harm }) => harm === null).map(({ text }) => text),
+    warnings: warnings.map(({ text }) => text),
+    ...(savedFirst.length > 0 && { savedFirst }),
   };
 }
 
@@ -122,7 +125,8 @@ function assessSystem(
       const member = toMember(row);
       // A standalone server without a volume is taken for a cache, so losing its data in a take-down is only a warning.
       const isCache = standalone.includes(row.name) && storage[row.container]?.hasNoVolume;
-      if (isCache && losesData(member)) remarks.push(describeEmptyStart(member.name, member.fate.why));
+      if (isCache && losesData(member))
+        remarks.push(describeLostCache(member, row.container, storage[row.container]?.data[name]));
       members.push(isCache ? { ...member, fate: losesNothing } : member);
       polledContainers.add(row.container);
     }
@@ -136,6 +140,13 @@ function assessSystem(
     .filter(([container, { data }]) => data[name] !== undefined && !polledContainers.has(container))
     .map(([container, data]) => toMember({ name: data.name, container, reading: 'failed' }));
   return [...remarks, ...unpolled.filter(losesData).map(describePossiblyOnlyCopy), ...describeUnknown(unpolled)];
+}
+
+/** A server that was told to save is no mere cache, unless it was also told to save to a place that a stop empties. */
+function describeLostCache({ name, fate }: MemberLosingData, container: string, data: MemberData | undefined): Remark {
+  const { text } = describeEmptyStart(name, fate.why);
+  if (!data?.isToldToSave || data.fates.restart.outcome === 'lost') return warning(text);
+  return { harm: null, text: `${text}; saves its data as an automatic snapshot first`, savedFirst: container };
 }
 
 function assessFailedRead({ disruption }: ContainerChange, container: ContainerData | undefined): Remark[] {

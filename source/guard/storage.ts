@@ -277,6 +277,7 @@ export function toMemberData(location: DataLocation, storage: ContainerStorage |
     })),
     isSavedPeriodically: location.saves === 'periodically',
     isCache: location.saves === 'never',
+    ...(location.isToldToSave && { isToldToSave: true }),
   };
 }
 

@@ -34,6 +34,8 @@ export type MemberData = {
   readonly isSavedPeriodically: boolean;
   /** The member is configured not to save its data at all. */
   readonly isCache: boolean;
+  /** It is no cache, because the user has told it to save its data. */
+  readonly isToldToSave?: true;
   /** The running server has named its directory. */
   readonly isReported?: boolean;
   /** For one of `stores`: it belongs to a database that paws-top recognises, and not to an unknown program. */
@@ -133,4 +135,6 @@ export type GuardAnswer = {
   readonly dangers: readonly Danger[];
   /** Losses that need no consent, such as data that a replica copies again. What the guard cannot tell is a danger. */
   readonly warnings: readonly string[];
+  /** The containers whose loss is only a warning because a snapshot of them is saved first. Absent if there are none. */
+  readonly savedFirst?: readonly string[];
 };

@@ -23,8 +23,14 @@ export type ScriptResult = { readonly exitCode: number; readonly output: string;
 export type VolumeShell = {
   /** Runs one script at a time, in a subshell. Like `output`, the script has one character for each byte. */
   run(script: string): Promise<ScriptResult>;
+  /** Copies a file or folder of another container, which may be stopped, into one of the shell's. False if it is missing. */
+  fetch(from: ContainerPath, folder: string): Promise<boolean>;
+  /** Copies a file or folder of the shell into a folder of another container. */
+  send(path: string, to: ContainerPath): Promise<void>;
   close(): Promise<void>;
 };
+
+export type ContainerPath = { readonly container: string; readonly path: string };
 
 export type ShellOptions = {
   /** The container's name. A container that has it already is removed, so only one such shell works at a time. */
@@ -40,7 +46,11 @@ export type ShellOptions = {
 /** Each call throws StackError. */
 export type VolumeAccess = {
   list(): Promise<readonly VolumeDefinition[]>;
+  /** Makes the volume count as used, so that pruning spares it. Only `remove` ends that. */
+  protect(name: string): Promise<void>;
   remove(name: string): Promise<void>;
+  /** Gives an empty volume the files that the image has at `target`, as a new volume gets them. */
+  fill(name: string, image: string, target: string): Promise<void>;
   /** Returns null if the image is missing, or has no `sh`. */
   openShell(options: ShellOptions): Promise<VolumeShell | null>;
 };

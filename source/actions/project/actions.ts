@@ -143,6 +143,7 @@ export const projectActions: readonly Action[] = [
     danger: 'safe',
     ignoresClusters: true,
     unavailable: () => null,
+    changes: async (context) => (await import('../snapshots/action.ts')).listSnapshotChanges(context),
     preview: async (context) => (await import('../snapshots/action.ts')).previewSnapshots(context),
     run: async (running) => (await import('../snapshots/action.ts')).runSnapshots(running),
   },

@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import { createActionPreview, refusedPreview } from '../../systems/contract/actions/preview.ts';
 import type { ActionContext, ActionPreview, ActionRunContext } from '../../systems/contract/actions/types.ts';
 import { createActionProgress } from './progress.ts';
-import { createActionMover, createPlanStore } from './run-action.ts';
+import { createActionMover, createPlanStore, toExecution } from './run-action.ts';
 import { formatCommands, planTakeDown, takeDown } from './take-down.ts';
 import { tabulateContainers } from './take-down-text.ts';
 
@@ -37,6 +37,11 @@ export async function runTakeDown(running: ActionRunContext): Promise<string> {
     progress: createActionProgress(running),
     mover: createActionMover(running),
     signal: running.signal,
+    savedFirst: running.savedFirst && {
+      containers: running.savedFirst,
+      openDependencies: toExecution(running).openDependencies,
+      mayFail: false,
+    },
   };
   // The journal's lock keeps drills away. There is nothing to undo.
   const release = await running.dependencies.journalUndo(`removal of ${plan.name}`, []);

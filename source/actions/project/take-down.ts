@@ -35,7 +35,13 @@ import type {
 } from '../../platform/container.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
 import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
-import { describeFailedInspection, isFailedRequest, isInspected, isUninspected } from '../../platform/platform.ts';
+import {
+  describeFailedInspection,
+  isFailedRequest,
+  isInspected,
+  isUninspected,
+  requireCapability,
+} from '../../platform/platform.ts';
 import { openResourceRemover } from '../../platform/providers.ts';
 import { isAnonymousVolume } from '../../platform/storage.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
@@ -52,7 +58,7 @@ import {
   type Stack,
   savePasswords,
 } from './included/take-down.ts';
-import type { LeadershipMover } from './leadership-mover.ts';
+import type { ActionDependenciesOpener, LeadershipMover } from './leadership-mover.ts';
 import { removalArgs } from './remove-services.ts';
 import { describeContainers, describeFolders, formatNames, listNames, summariseRemoval } from './take-down-text.ts';
 
@@ -378,7 +384,18 @@ export function isSameTakeDown(confirmed: TakeDownPlan, current: TakeDownPlan): 
   return identify(confirmed) === identify(current);
 }
 
-type TakeDownOptions = RemovalOptions & { readonly mover: LeadershipMover };
+type TakeDownOptions = RemovalOptions & {
+  readonly mover: LeadershipMover;
+  /** Set if the guard wants a snapshot of these containers before they are removed. */
+  readonly savedFirst?:
+    | {
+        readonly containers: readonly string[];
+        readonly openDependencies: ActionDependenciesOpener;
+        /** The removal goes on even if the snapshot fails. */
+        readonly mayFail: boolean;
+      }
+    | undefined;
+};
 
 /** Returns what was removed, or null if nothing was. @throws StackError */
 export function takeDown(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
@@ -393,13 +410,14 @@ async function removeEverything(plan: TakeDownPlan, options: TakeDownOptions): P
 
   const before = await listResources(plan);
   const hasWork = before.containers.length + before.networks.length + plan.volumes.length > 0;
-  if (hasWork) await removeProject(plan, before, options);
+  const wayBack = hasWork ? await removeProject(plan, before, options) : null;
   const after = hasWork ? await listResources(plan) : before;
   // `forgetStack` deletes the stored passwords, so it must wait until no volume needs them. With `ownsLabel`, a volume
   // that the plan spares is that of another project with the same name, and does not count.
   const remaining = after.volumes.filter((volume) => !plan.ownsLabel || plan.volumes.includes(volume));
   if (options.volumes && remaining.length === 0) await forgetStack(plan);
-  return summariseRemoval(before, after);
+  const summary = summariseRemoval(before, after);
+  return wayBack === null ? summary : `${summary}; ${wayBack}`;
 }
 
 /**
@@ -420,7 +438,38 @@ async function listRemainingIds(plan: TakeDownPlan): Promise<readonly string[]> 
     .filter((id) => existing.includes(id));
 }
 
-async function removeProject(plan: TakeDownPlan, before: ProjectResources, options: TakeDownOptions): Promise<void> {
+/** Stops the project, and saves the data that only its containers have. Returns how to get that back. @throws StackError */
+async function saveContainerData(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {
+  const { savedFirst, progress, signal = new AbortController().signal } = options;
+  if (savedFirst === undefined) return null;
+  const { saveBeforeRemoval } = await import('../snapshots/automatic.ts');
+  const { dependencies, close } = await savedFirst.openDependencies(plan.name);
+  let hasStopped = false;
+  async function stop(): Promise<void> {
+    hasStopped = true;
+    await runCompose({ ...plan, args: ['stop'] }, options);
+    const control = requireCapability(plan.engine.platform, 'control');
+    await Promise.all(savedFirst?.containers.map((name) => control.stop(name)) ?? []);
+  }
+
+  progress.step('snapshot');
+  try {
+    const command = await saveBeforeRemoval({ dependencies, log: progress.note, signal }, savedFirst.containers, stop);
+    progress.done(command);
+    return `to get the data of ${formatFullList(savedFirst.containers)} back: ${command}`;
+  } catch (error) {
+    if (signal.aborted || !(error instanceof StackError)) throw error;
+    if (savedFirst.mayFail) return `no snapshot was saved: ${error.message}`;
+    const state = hasStopped ? 'the containers are stopped, but not removed' : 'nothing was removed';
+    const message = `${state}: ${error.message}; to go on without a snapshot, run \`paws-top down --allow-data-loss\``;
+    throw new StackError('precondition.action-refused', message);
+  } finally {
+    await close();
+  }
+}
+
+/** Returns how to get back what was saved first; null if nothing had to be. */
+async function removeProject(plan: TakeDownPlan, before: ProjectResources, options: TakeDownOptions) {
   const { engine, remover, name, launch, containers, ownsLabel } = plan;
   if (launch !== null && containers.length > 0) {
     // `remember` saves how the project runs, for the plan of its next start.
@@ -430,6 +479,7 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
   }
 
   options.signal?.throwIfAborted();
+  const wayBack = await saveContainerData(plan, options);
   options.progress.step('down');
   const hasComposeRun = await runCompose(plan, options);
   // The engine removes what Compose has left, but not a network or volume that Compose has spared in a user's project.
@@ -445,6 +495,7 @@ async function removeProject(plan: TakeDownPlan, before: ProjectResources, optio
   const remaining = all.filter(({ container }) => container.project === name && !spared.includes(container.id));
   if (remaining.length > 0)
     throw new StackError('rejected.containers-remain', `could not remove ${formatNames(remaining)}`);
+  return wayBack;
 }
 
 async function removeServices(plan: TakeDownPlan, options: TakeDownOptions): Promise<string | null> {

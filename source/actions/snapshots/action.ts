@@ -1,5 +1,6 @@
-/** The screen's dialog for snapshots. Its input is empty for the list, a name to save, or `restore:NAME` and `delete:NAME`. */
+/** The screen's dialog for snapshots. Its input is empty for the list, a name to save, `restore:NAME`, `delete:NAME` or `prune:`. */
 import { displayWidth, pad } from '../../base/format.ts';
+import type { StackChange } from '../../model/guard.ts';
 import { createActionPreview } from '../../systems/contract/actions/preview.ts';
 import type {
   ActionChoice,
@@ -8,30 +9,28 @@ import type {
   ActionRunContext,
 } from '../../systems/contract/actions/types.ts';
 import { createPlanStore } from '../project/run-action.ts';
-import { createName, readBranch } from './names.ts';
-import { describeSnapshot, listSnapshots, planSnapshotChange, type SnapshotVerb } from './request.ts';
-import { readServices } from './survey.ts';
+import { describeDiskUse, describeSnapshot, listSnapshots } from './list.ts';
+import { createName } from './names.ts';
+import { selectSnapshots } from './origin.ts';
+import { planSnapshotChange, type SnapshotRequest } from './request.ts';
+import { readServices } from './services.ts';
 
-const neverAborted = new AbortController().signal;
+const signal = new AbortController().signal;
 const maxCellWidth = 30;
 
-function parseInput(input: string): { readonly verb: SnapshotVerb; readonly name: string } {
-  const [, verb, name = input] = /^(restore|delete):(.*)/.exec(input) ?? [];
-  return { verb: verb === 'restore' || verb === 'delete' ? verb : 'save', name };
+function parseInput(input: string): SnapshotRequest {
+  const [, verb, name = input] = /^(restore|delete|prune):(.*)/.exec(input) ?? [];
+  return { verb: verb === 'restore' || verb === 'delete' || verb === 'prune' ? verb : 'save', name, signal };
 }
 
-const plans = createPlanStore(({ dependencies, input }: ActionContext, _: null) => {
-  const { verb, name } = parseInput(input);
-  return planSnapshotChange(dependencies, verb, name, neverAborted);
-});
+const plans = createPlanStore(({ dependencies, input }: ActionContext, _: null) =>
+  planSnapshotChange(dependencies, parseInput(input)),
+);
 
 async function previewList({ dependencies }: ActionContext): Promise<ActionPreview> {
-  const { images, repository } = await readServices(dependencies);
-  const [snapshots, branch] = await Promise.all([
-    listSnapshots(dependencies, neverAborted, images),
-    readBranch(dependencies.env, repository),
-  ]);
-  const rows = snapshots.map((snapshot) => describeSnapshot(snapshot, Date.now()));
+  const project = await readServices(dependencies);
+  const list = await listSnapshots(dependencies, project, { signal });
+  const rows = selectSnapshots(list.snapshots, project).map((own) => describeSnapshot(own, project.origin, Date.now()));
   const widthOf = (column: keyof (typeof rows)[number]): number =>
     Math.min(maxCellWidth, Math.max(...rows.map((row) => displayWidth(row[column]))));
   const choices = rows.map(({ name, branch, age, size }): ActionChoice => {
@@ -43,9 +42,15 @@ async function previewList({ dependencies }: ActionContext): Promise<ActionPrevi
     ];
     return { id: `restore:${name}`, label: cells.join('  ').trimEnd(), input: `restore:${name}` };
   });
-  const prompt = { label: 'Name of the snapshot', hint: 'Ctrl+U clears it.', initial: createName(branch) };
+
+  const effects = [rows.length === 0 ? 'There is no snapshot yet.' : 'Choose a snapshot to restore or delete it.'];
+  if (list.snapshots.length > 0) effects.push(describeDiskUse(list));
+  if (list.snapshots.length > rows.length) effects.push('`paws-top snapshot list` also shows those of other folders.');
+  if (list.prunable.length > 0)
+    choices.push({ id: 'prune', label: 'delete the automatic snapshots …', input: 'prune:' });
+  const prompt = { label: 'Name of the snapshot', hint: 'Ctrl+U clears it.', initial: createName(project.branch) };
   return createActionPreview({
-    effects: [rows.length === 0 ? 'There is no snapshot yet.' : 'Choose a snapshot to restore or delete it.'],
+    effects,
     isQuestion: true,
     commands: [],
     choices: [{ id: 'save', label: 'save a new snapshot …', prompt }, ...choices],
@@ -57,12 +62,16 @@ export async function previewSnapshots(context: ActionContext): Promise<ActionPr
   const { verb, name } = parseInput(context.input);
   const choice: ActionChoice = {
     id: 'go',
-    label: `${verb} ${name}`,
-    ...(verb === 'delete' && { isDestructive: true }),
+    label: verb === 'prune' ? 'delete them' : `${verb} ${name}`,
+    ...((verb === 'delete' || verb === 'prune') && { isDestructive: true }),
   };
   const deletion: ActionChoice = { id: 'delete', label: 'delete it instead …', input: `delete:${name}` };
   const { effects } = await plans.renew(context, null);
   return createActionPreview({ effects, commands: [], choices: verb === 'restore' ? [choice, deletion] : [choice] });
+}
+
+export async function listSnapshotChanges(context: ActionContext): Promise<readonly StackChange[]> {
+  return context.input === '' ? [] : [{ containers: [], dangers: (await plans.get(context, null)).dangers }];
 }
 
 export async function runSnapshots(running: ActionRunContext): Promise<string> {

@@ -2,20 +2,16 @@
 import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
-import { shell } from '../../base/quoting.ts';
 import { findSystem } from '../../guard/start-order.ts';
 import { findPlace, formatPlace } from '../../platform/compose/project/mounts.ts';
 import { isWithinFolder } from '../../platform/storage.ts';
 import type { StartContext, StartOrder, TaskContext } from '../../systems/contract/actions/start-order.ts';
-import { systemByName } from '../../systems/systems.ts';
 import { quoteBytes, runOrThrow } from './mirror.ts';
-import { createName } from './names.ts';
-import { planSave, saveSnapshot } from './save.ts';
-import { liveFolderOf, type SnapshotKind, type Source, withStore } from './store.ts';
-import { type Service, surveyProject } from './survey.ts';
-
-const nameContainer = ({ name, details, definition }: Service, project: string): string =>
-  details?.container.name ?? definition?.resolved.container_name ?? `${project}-${name}-1`;
+import { narrowSurvey, selectSystems } from './narrow.ts';
+import { formatRestoreCommand, planCopy, saveSnapshot } from './save.ts';
+import { nameContainer, type Service } from './services.ts';
+import { liveFolderOf, onlyOf, type SnapshotKind, type Source, withStore } from './store.ts';
+import { surveyProject } from './survey.ts';
 
 /**
  * Saves the volumes of the services that `select` picks, given those of the `containers`. Returns null if none has one.
@@ -31,8 +27,8 @@ async function saveContainers(
   const { dependencies, isAccepted } = context;
   const survey = await surveyProject(dependencies);
   const own = survey.services.filter((service) => containers.includes(nameContainer(service, dependencies.project)));
-  const services = select(own, survey.services);
-  const sources = survey.sources.filter((source) => services.some(({ name }) => source.services.includes(name)));
+  const selected = narrowSurvey(survey, select(own, survey.services));
+  const { sources } = selected;
 
   const saved = own
     .filter(({ name }) => sources.some(({ server }) => server?.service === name))
@@ -42,10 +38,9 @@ async function saveContainers(
   if (unsaved.length > 0 && !isAccepted?.({ harm: 'data-loss', text })) throw createRefusal(text);
   if (sources.length === 0) return null;
 
-  const plan = await planSave(dependencies, { ...survey, services, sources });
-  const { name } = await saveSnapshot(context, plan, { name: createName(kind), kind });
+  const snapshot = await saveSnapshot(context, planCopy(selected), { kind });
   const message = `saved the data of ${formatList(own.map((service) => service.name))} first`;
-  return { own, sources, images: survey.images, message, command: shell`paws-top snapshot restore ${name}` };
+  return { own, sources, images: survey.images, message, command: formatRestoreCommand(snapshot) };
 }
 
 const createRefusal = (text: string): StackError =>
@@ -55,8 +50,8 @@ const createRefusal = (text: string): StackError =>
   );
 
 /**
- * Saves the servers that may ignore a part of their stored data. That can happen daily, so these snapshots have a kind of
- * their own, and do not displace those of a conflict. The caller holds the stack's lock. @throws StackError
+ * Saves the servers that may ignore a part of their stored data.
+ * The caller holds the stack's lock. @throws StackError
  */
 export async function saveBeforeLoad(context: StartContext, containers: readonly string[]): Promise<void> {
   const saved = await saveContainers(context, 'before-load', containers, (own) => own).catch((error: unknown) => {
@@ -69,11 +64,11 @@ export async function saveBeforeLoad(context: StartContext, containers: readonly
     context.log(`${saved.message}, because its last run is unknown; if keys are missing: ${saved.command}`);
 }
 
-function selectClusters(own: readonly Service[], all: readonly Service[]): readonly Service[] {
-  const ownSystems = own.flatMap(({ startup }) => findSystem(startup) ?? []);
-  const systems = [...ownSystems, ...ownSystems.flatMap((name) => systemByName(name)?.dependsOn ?? [])];
-  return all.filter(({ startup }) => systems.some((system) => system === findSystem(startup)));
-}
+const selectClusters = (own: readonly Service[], all: readonly Service[]): readonly Service[] =>
+  selectSystems(
+    own.flatMap(({ startup }) => findSystem(startup) ?? []),
+    all,
+  );
 
 /**
  * Saves the whole clusters of these containers, with their Sentinels or their etcd. A restore thus brings back the choice,
@@ -111,7 +106,8 @@ export const toTaskContext = (context: StartContext): TaskContext => ({
 function findInSources({ mounts }: Service, path: string, sources: readonly Source[]): string | undefined {
   const place = findPlace(path, mounts);
   if (place === null) return undefined;
-  const folderOf = (source: Source): string => ('volume' in source ? source.volume.name : source.folder);
-  const source = sources.find((other) => isWithinFolder(formatPlace(place), folderOf(other)));
+  const folderOf = (source: Source): string => ('volume' in source ? source.volume.name : source.name);
+  const whole = sources.filter((other) => onlyOf(other) === undefined && !('container' in other));
+  const source = whole.find((other) => isWithinFolder(formatPlace(place), folderOf(other)));
   return source && posix.join(liveFolderOf(source), formatPlace(place).slice(folderOf(source).length));
 }

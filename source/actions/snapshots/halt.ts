@@ -1,55 +1,69 @@
 /** Finds the containers that write a project's files, and pauses them while those are copied. */
-import { StackError } from '../../base/errors.ts';
 import { formatList } from '../../base/format.ts';
 import { dataRulesBySystem } from '../../guard/rules.ts';
-import { findSystem } from '../../guard/start-order.ts';
 import type { MemberAccess } from '../../model/access.ts';
+import { readTextOrNull } from '../../platform/address.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { requireCapability } from '../../platform/platform.ts';
+import type { ContainerPath } from '../../platform/volumes.ts';
 import type { StartContext } from '../../systems/contract/actions/start-order.ts';
 import type { ActionDependencies, ActionRunContext } from '../../systems/contract/actions/types.ts';
-import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { type AwaitedContainer, waitForContainers } from '../project/readiness.ts';
-import type { Source } from './store.ts';
-import type { Service } from './survey.ts';
+import type { Server } from './servers.ts';
+import { isLive, type Service } from './services.ts';
+import { isMemory, type Source } from './store.ts';
+import type { Survey } from './survey.ts';
 
 export type SnapshotContext = StartContext & Pick<ActionRunContext, 'showOutput'>;
 
-/** A container that runs or is paused. `writes`: it mounts one of the sources. `access` is set for a member. */
+/** A container that runs or is paused. `access` is set for a member. */
 export type LiveContainer = {
   readonly name: string;
   readonly details: ContainerDetails;
+  /** One of the sources is its to change. */
   readonly writes: boolean;
   readonly access: MemberAccess | undefined;
+  readonly server: Server | undefined;
+  /** The source for its memory, if it saves nothing by itself. */
+  readonly memory: (Source & ContainerPath) | undefined;
 };
 
-/** Lists them in the order in which they were started, which follows `depends_on`. @throws StackError */
-export async function listLiveContainers(
-  { platform, project }: ActionDependencies,
-  services: readonly Service[],
-  sources: readonly Source[],
-): Promise<readonly LiveContainer[]> {
-  const live = services.flatMap(({ name, details }) =>
-    details !== null && isLive(details) ? [{ name, details }] : [],
-  );
-  const hasMembers = live.some(({ details }) => findSystem(details) !== undefined);
-  // `dependencies.access` would leave out the clusters that `--cluster` does not name.
-  const { access } = hasMembers
-    ? await runStackDiscovery(platform, await platform.list(project), { project })
-    : { access: [] };
+/** Lists them in the order in which they were started, which follows `depends_on`. */
+export function listLiveContainers({ services, sources, access, servers }: Survey): readonly LiveContainer[] {
+  const live = services.flatMap(({ name, details }) => (details !== null && isLive(details) ? { name, details } : []));
   return live
     .map(({ name, details }) => ({
       name,
       details,
       writes: sources.some((source) => source.services.includes(name)),
       access: access.find(({ member }) => member.container === details.container.name),
+      server: servers.get(name),
+      memory: sources.filter(isMemory).find((source) => source.services.includes(name)),
     }))
     .filter(({ details, writes }) => writes || !details.origin.isOneOff)
     .toSorted((a, b) => (a.details.lastStartAt ?? 0) - (b.details.lastStartAt ?? 0));
 }
 
-const isLive = ({ container }: ContainerDetails): boolean =>
-  ['running', 'paused', 'restarting'].includes(container.state);
+/**
+ * Finds the container in which this process runs, as in a dev container. The engine mounts /etc/hostname from a folder that
+ * is named after the owner of the network namespace (moby daemon/container_operations.go), so the mounts must fit too.
+ */
+export function findOwnContainers(
+  containers: readonly LiveContainer[],
+  mountTable = readTextOrNull('/proc/self/mountinfo') ?? '',
+): readonly LiveContainer[] {
+  const [, id] = /([0-9a-f]{64})\/(?:userdata\/)?hostname \/etc\/hostname /.exec(mountTable) ?? [];
+  const owner = containers.find(({ details }) => details.container.id === id)?.details.container;
+  const networks = [`container:${id}`, `container:${owner?.name}`];
+  // The table has a space as \040 (proc(5)).
+  const isMounted = (path: string): boolean => mountTable.includes(` ${path.replaceAll(' ', String.raw`\040`)} `);
+  return containers.filter(
+    ({ server, details: { container, mounts = [] } }) =>
+      server === undefined &&
+      (container.id === id || networks.includes(container.network ?? '')) &&
+      mounts.every(({ destination }) => destination.startsWith('/var/run/') || isMounted(destination)),
+  );
+}
 
 /** Whether a container that could write to the files has started since the `planned` ones were listed, or one has stopped. */
 export async function haveLiveContainersChanged(
@@ -72,22 +86,6 @@ export const findRules = (container: LiveContainer) =>
   container.access && container.writes && isRunning(container)
     ? dataRulesBySystem.get(container.access.member.system)
     : undefined;
-
-/** Lets each server write what it has only in memory. @throws StackError */
-export async function saveMemory(containers: readonly LiveContainer[]): Promise<void> {
-  for (const container of containers) {
-    const { name, access, details } = container;
-    // The included stack's servers log every write, and may be waiting for a leader without listening.
-    if (access === undefined || details.origin.isShipped) continue;
-    await findRules(container)
-      ?.saveMemory?.(access)
-      .catch((error: unknown) => {
-        if (!(error instanceof StackError)) throw error;
-        const message = `cannot make ${name} save its memory: ${error.message}; correct that, or stop ${name} first`;
-        throw new StackError(error.code, message, { cause: error.cause });
-      });
-  }
-}
 
 export const toStep = <Op>(op: Op, { name, details }: LiveContainer) => ({ op, container: details.container.id, name });
 
@@ -115,6 +113,7 @@ export async function withUndo(
 export async function whilePaused(
   context: SnapshotContext,
   containers: readonly LiveContainer[],
+  saveMemory: () => Promise<void>,
   work: () => Promise<unknown>,
 ): Promise<void> {
   const control = requireCapability(context.dependencies.platform, 'control');
@@ -131,7 +130,7 @@ export async function whilePaused(
   await withUndo(context, 'pause for a snapshot', undo, async () => {
     const pausedAt = performance.now();
     await run('pause', others);
-    await saveMemory(inMemory);
+    await saveMemory();
     await run('pause', inMemory);
     await work();
     await run('unpause', inMemory);

@@ -6,7 +6,7 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { VolumeShell } from '../../platform/volumes.ts';
 
-/** `mode` includes the type, as in stat(2). Times are in seconds, because BusyBox prints no fractions. */
+/** `mode` includes the type, as in stat(2). Times are in seconds; only GNU's `changedAt` has a fraction. */
 type Entry = Readonly<Record<'mode' | 'user' | 'group' | 'size' | 'modifiedAt' | 'changedAt', number>> & {
   readonly inode: string;
 };
@@ -15,9 +15,7 @@ type Entry = Readonly<Record<'mode' | 'user' | 'group' | 'size' | 'modifiedAt' |
 export type Listing = { readonly listedAt: number; readonly entries: ReadonlyMap<string, Entry> };
 export type Folder = { readonly path: string; readonly listing: Listing };
 
-/** Fails unless the image has every program and option that snapshots use. */
-export const toolCheck = `set -e; for tool in cat chmod chown cmp date ls md5sum mv rm sync xargs; do command -v $tool; done
-cd /dev/shm; mkdir -p a b; : >a/f; cp -al --parents a/f b; find b -exec stat -c %Z {} + | xargs -0 true`;
+export const emptyListing: Listing = { listedAt: 0, entries: new Map() };
 
 /** A file's times prove nothing until they are this old. The coarsest resolution is that of FAT. */
 const resolutionSeconds = 2;
@@ -26,19 +24,22 @@ const resolutionSeconds = 2;
  * (vm.dirty_expire_centisecs, dirty_writeback_centisecs).
  */
 const flushSeconds = 60;
-/** Larger files are flushed and compared one by one. For smaller ones, that would cost more than a checksum. */
+/** Larger files are flushed one by one. For smaller ones, that would cost more than a checksum. */
 const smallFileBytes = 256 * 1_024;
 /** No path contains this, so it ends an entry even if a name contains a line break. */
 const entryEnd = '//\n';
 
 const typeOf = ({ mode }: Entry): number => mode & 0o170000;
 const isFolder = (entry: Entry | undefined): boolean => entry !== undefined && typeOf(entry) === 0o040000;
-const isFile = (entry: Entry): boolean => typeOf(entry) === 0o100000;
+export const isLink = (entry: Entry): boolean => typeOf(entry) === 0o120000;
+export const isFile = (entry: Entry): boolean => typeOf(entry) === 0o100000;
 const isLarge = (entry: Entry): boolean => isFile(entry) && entry.size > smallFileBytes;
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 
 /** Keeps every byte as it is, which `quoteForShell` does not, because people read its result. */
 export const quoteBytes = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+/** Like `quoteBytes`, for a name that did not come from the shell. */
+export const quoteText = (text: string): string => quoteBytes(Buffer.from(text).toString('latin1'));
 /** `printf` is built into the shell, so the number of paths is not limited. */
 const forPaths = (paths: readonly string[], command: string): string =>
   paths.length === 0 ? ':' : `printf '%s\\0' ${paths.map(quoteBytes).join(' ')} | xargs -0 ${command}`;
@@ -60,9 +61,20 @@ export async function runOrThrow(shell: VolumeShell, script: string): Promise<st
   return output;
 }
 
-/** The script whose output `parseListing` reads. It fails if a file vanishes meanwhile, but lists the others. */
-export const formatListScript = (folder: string): string =>
-  `date +%s// && cd ${folder} && find . -exec stat -c '%f %u %g %s %Y %Z %i %n//' {} +`;
+/** Runs `find` with this expression in the current folder, or in those of the entries `only` that exist. */
+export const formatFind = (expression: string, only?: readonly string[]): string =>
+  only === undefined
+    ? `find . ${expression}`
+    : `for f in ${only.map((name) => quoteText(`./${name}`)).join(' ')}; do [ ! -e "$f" ] || find "$f" ${expression} || exit; done`;
+
+/**
+ * The script whose output `parseListing` reads. It fails if a file vanishes meanwhile, but lists the others. With `only`,
+ * the folder itself always looks the same, so that nothing changes it.
+ */
+export function formatListScript(folder: string, only?: readonly string[]): string {
+  const top = only === undefined ? ':' : "echo '41ed 0 0 0 0 0 0 .//'";
+  return `date +%s// && cd ${folder} && ${top} && ${formatFind("-exec stat -c '%f %u %g %s %Y %.9Z %i %n//' {} +", only)}`;
+}
 
 export function parseListing(text: string): Listing {
   const [time = '0', ...lines] = text.split(entryEnd).slice(0, -1);
@@ -82,9 +94,9 @@ export function parseListing(text: string): Listing {
   return { listedAt: Number(time), entries };
 }
 
-export const listFolder = async (shell: VolumeShell, path: string): Promise<Folder> => ({
+export const listFolder = async (shell: VolumeShell, path: string, only?: readonly string[]): Promise<Folder> => ({
   path,
-  listing: parseListing(await runOrThrow(shell, formatListScript(path))),
+  listing: parseListing(await runOrThrow(shell, formatListScript(path, only))),
 });
 
 export function sumSizes({ entries }: Listing): number {
@@ -113,45 +125,55 @@ export async function flushLargeFiles(shell: VolumeShell, { path, listing }: Fol
   if (paths.length > 0) await shell.run(`cd ${path} && ${forPaths(paths, 'sync')}`);
 }
 
-/** Unlike the modification time, the change time cannot be set back (inode(7)). */
-function isUntouched(path: string, entry: Entry, origin: Listing): boolean {
+/** Unlike the modification time, the change time cannot be set back, and also shows a new extended attribute (inode(7)). */
+function judgeChange(path: string, entry: Entry, origin: Listing): 'changed' | 'none' | 'unknown' {
   const earlier = origin.entries.get(path);
-  const settledAt = origin.listedAt - (isLarge(entry) ? resolutionSeconds : flushSeconds);
-  return earlier?.inode === entry.inode && earlier.changedAt === entry.changedAt && entry.changedAt < settledAt;
+  if (earlier?.inode !== entry.inode || earlier.changedAt !== entry.changedAt) return 'changed';
+  return entry.changedAt < origin.listedAt - (isLarge(entry) ? resolutionSeconds : flushSeconds) ? 'none' : 'unknown';
 }
 
 /**
  * Finds the paths that are the same in a live folder and in its saved copy. `origin` is the live folder's listing from
- * before `flushLargeFiles` and that copy. Only the files that may have changed since are read.
+ * before `flushLargeFiles` and that copy. Only the files whose times prove nothing are read, or without an `origin`, all.
  */
 export async function findUnchanged(
   shell: VolumeShell,
-  { live, saved, origin }: { readonly live: Folder; readonly saved: Folder; readonly origin: Listing },
+  { live, saved, origin }: { readonly live: Folder; readonly saved: Folder; readonly origin: Listing | null },
 ): Promise<ReadonlySet<string>> {
   const unchanged = new Set<string>();
-  const doubtful: Record<'small' | 'large' | 'links', string[]> = { small: [], large: [], links: [] };
+  const doubtful: Record<'files' | 'links', string[]> = { files: [], links: [] };
   for (const [path, entry] of live.listing.entries) {
     if (!looksAlike(entry, saved.listing.entries.get(path))) continue;
-    if (isUntouched(path, entry, origin)) unchanged.add(path);
-    else if (isFile(entry)) doubtful[isLarge(entry) ? 'large' : 'small'].push(path);
-    else if (typeOf(entry) === 0o120000) doubtful.links.push(path);
+    const change = origin === null ? 'unknown' : judgeChange(path, entry, origin);
+    if (change === 'changed') continue;
     // A folder, a socket or a pipe has no content.
-    else unchanged.add(path);
+    if (change === 'none' || !(isFile(entry) || isLink(entry))) unchanged.add(path);
+    else doubtful[isFile(entry) ? 'files' : 'links'].push(path);
   }
 
-  // A file that cannot be read counts as changed, so the exit codes do not matter.
-  const compare = (paths: readonly string[], test: string): string =>
-    forPaths(paths, `sh -c 'for f; do ${test} && printf "%s//\\n" "$f"; done' sh`);
-  const { output } = await shell.run(`cd ${live.path}
-    ${compare(doubtful.large, `cmp -s "$f" ${saved.path}/"$f"`)}
-    ${compare(doubtful.links, `[ "$(readlink "$f")" = "$(readlink ${saved.path}/"$f")" ]`)}`);
-  for (const path of output.split(entryEnd).slice(0, -1)) unchanged.add(path);
+  const liveSums = await readChecksums(shell, live.path, doubtful.files);
+  const savedSums = await readChecksums(shell, saved.path, doubtful.files);
+  const equalFiles = doubtful.files.filter((path) => liveSums.has(path) && liveSums.get(path) === savedSums.get(path));
+  return unchanged.union(new Set([...equalFiles, ...(await selectEqualLinks(shell, live, saved, doubtful.links))]));
+}
 
-  const liveSums = await readChecksums(shell, live.path, doubtful.small);
-  const savedSums = await readChecksums(shell, saved.path, doubtful.small);
-  for (const path of doubtful.small)
-    if (liveSums.has(path) && liveSums.get(path) === savedSums.get(path)) unchanged.add(path);
-  return unchanged;
+/** A link that cannot be read counts as changed, so the exit code does not matter. */
+async function selectEqualLinks(shell: VolumeShell, a: Folder, b: Folder, paths: readonly string[]): Promise<string[]> {
+  if (paths.length === 0) return [];
+  const test = `[ "$(readlink "$f")" = "$(readlink ${b.path}/"$f")" ]`;
+  const compare = `sh -c 'for f; do ${test} && printf "%s//\\n" "$f"; done' sh`;
+  const { output } = await shell.run(`cd ${a.path} && ${forPaths(paths, compare)}`);
+  return output.split(entryEnd).slice(0, -1);
+}
+
+/** Finds the paths that two saved folders share. Folders cannot be shared, so only their owners and modes count. */
+export function findShared(a: Listing, b: Listing): ReadonlySet<string> {
+  const shared = new Set<string>();
+  for (const [path, entry] of a.entries) {
+    const other = b.entries.get(path);
+    if (looksAlike(entry, other) && (isFolder(entry) || entry.inode === other?.inode)) shared.add(path);
+  }
+  return shared;
 }
 
 /** Leaves out a name that `md5sum` escapes or breaks into lines. Such a file is copied again. */
@@ -186,16 +208,29 @@ export function formatMirrorScript(from: Folder, to: Folder, unchanged: Readonly
   const mayDiffer = (path: string, { mode }: Entry): boolean =>
     isSharedFolder(path) || (passesOnGroup && (mode & 0o2000) === 0);
   const folderChanges = [...wanted]
-    .filter(([path, entry]) => isFolder(entry) && !unchanged.has(path) && mayDiffer(path, entry))
+    .filter(([path, entry]) => isFolder(entry) && mayDiffer(path, entry) && !looksAlike(entry, present.get(path)))
     .map(([path, { user, group, mode }]) => {
       const folder = quoteBytes(path);
       // GNU's chmod keeps a folder's set-group-ID bit unless the mode has five digits.
       return `chown ${user}:${group} ${folder}; chmod ${(mode & 0o7777).toString(8).padStart(5, '0')} ${folder}`;
     });
+  // With `./` before it, GNU's cp would give `to` itself the owner and the mode of `from`.
+  const copied = [...wanted.keys()].filter(needsWork).map((path) => path.slice('./'.length));
   return `set -e; cd ${to.path}
     ${forPaths([...present.keys()].filter(needsWork), 'rm -rf')}
     cd ${from.path}
-    ${forPaths([...wanted.keys()].filter(needsWork), `sh -c 'cp -a --parents "$@" "$0"' ${to.path}`)}
+    ${forPaths(copied, `sh -c 'cp -a --parents -- "$@" "$0"' ${to.path}`)}
     cd ${to.path}
     ${folderChanges.join('\n')}`;
 }
+
+/**
+ * Gives the folders of `to` the extended attributes of those in `from`. GNU's `cp` does that even if it skips every file.
+ * Some versions then exit with 1 (coreutils NEWS, 9.2).
+ */
+export const formatFolderAttributesScript = (from: string, to: string, only: readonly string[] = ['.']): string =>
+  `cd ${from} && for f in ${only.map(quoteText).join(' ')}; do [ ! -d "./$f" ] || cp -an "./$f/." ${to}/"$f"; done; :`;
+
+/** Whether a folder that both have has changed, which may be in its extended attributes. */
+export const hasChangedFolder = (live: Listing, saved: Listing, unchanged: ReadonlySet<string>): boolean =>
+  live.entries.entries().some(([path, entry]) => isFolder(entry) && !unchanged.has(path) && saved.entries.has(path));

@@ -1,7 +1,6 @@
-/** The names of snapshots, and the git branch that they record. */
+/** The names of snapshots. */
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
-import { createSubprocessRunner } from '../../base/process/run.ts';
 
 const validName = /^[\p{L}\p{N}][\p{L}\p{N}_.+@/-]{0,99}$/u;
 
@@ -20,10 +19,10 @@ export function createName(prefix: string | null, now = new Date()): string {
   return `${[...words.join('-')].slice(0, 40).join('')}-${time}`;
 }
 
-/** Null outside a repository, without git, or with a detached HEAD. */
-export async function readBranch(env: NodeJS.ProcessEnv, folder: string | undefined): Promise<string | null> {
-  if (folder === undefined) return null;
-  const argv = ['git', '-C', folder, 'symbolic-ref', '--quiet', '--short', 'HEAD'];
-  const { exitCode, stdout } = await createSubprocessRunner(env)(argv, { timeoutMs: 5_000 });
-  return exitCode === 0 ? sanitizeLine(stdout.trim()) : null;
+/** Like `createName`, but none of the `taken` snapshots has it, even if one was saved in the same second. */
+export function createFreeName(prefix: string | null, taken: readonly { readonly name: string }[]): string {
+  const first = createName(prefix);
+  let name = first;
+  for (let number = 2; taken.some((snapshot) => snapshot.name === name); number++) name = `${first}-${number}`;
+  return name;
 }

@@ -1,8 +1,8 @@
-/** Adds the choice "save a snapshot first" to every dialog that asks for consent to a loss. */
-import { fallbackOnStackError } from '../../base/errors.ts';
-import { formatFullList, sanitizeLine } from '../../base/format.ts';
+/** Saves a snapshot before an action that overwrites data, and offers one in every other dialog about a loss. */
+import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { cancelChoice } from '../../systems/contract/actions/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../../systems/contract/actions/types.ts';
+import type { ImportUndo } from './automatic.ts';
 
 const suffix = '+after-snapshot';
 
@@ -12,29 +12,68 @@ async function addOffer({ danger }: Action, context: ActionContext, preview: Act
   if (loss === undefined || preview.refused !== null || context.dependencies.platform.openVolumes === undefined)
     return preview;
 
-  const { surveyProject } = await import('./survey.ts');
+  const { findGaps, surveyProject } = await import('./survey.ts');
   const survey = await surveyProject(context.dependencies).catch(fallbackOnStackError(null));
   if (!survey?.sources.length) return preview;
-  const unsaved = survey.omitted.filter(({ isServerData }) => isServerData).map(({ name, why }) => `${name} (${why})`);
-  const caveats = unsaved.length === 0 ? [] : [sanitizeLine(`A snapshot would leave out ${formatFullList(unsaved)}.`)];
+  const gaps = findGaps(survey.omitted)?.split('\n');
+  if (gaps !== undefined)
+    return {
+      ...preview,
+      effects: [...preview.effects, ...gaps.map((gap) => `No snapshot can be saved first: ${gap}.`)],
+    };
   const offer = { ...loss, id: `${loss.id}${suffix}`, label: `save a snapshot, then ${loss.label}` };
   const choices = [
     ...preview.choices.filter(({ input }) => input === undefined),
     offer,
     ...preview.choices.filter(({ input }) => input !== undefined),
   ];
-  return { ...preview, effects: [...preview.effects, ...caveats], choices };
+  return { ...preview, choices };
+}
+
+/** Plans the snapshot that undoes an action, or returns why there can be none. */
+async function planUndo({ system }: Action, { dependencies }: ActionContext): Promise<ImportUndo | string> {
+  if (system === null || dependencies.platform.openVolumes === undefined) return 'snapshots need a single engine';
+  const { planBeforeImport } = await import('./automatic.ts');
+  return planBeforeImport(dependencies, system).catch((error: unknown) => {
+    // An engine that has failed once has not shown that no snapshot can be saved.
+    if (!(error instanceof StackError) || !['precondition', 'usage'].includes(error.kind)) throw error;
+    return error.message.replaceAll('\n', '; ');
+  });
+}
+
+/** Saves a snapshot before an action that `overwritesData`, where that is possible. The preview says whether it is. */
+export function saveSnapshotFirst(action: Action): Action {
+  if (!action.overwritesData) return action;
+  const plans = new WeakMap<ActionContext['targets'], ImportUndo | string>();
+  return {
+    ...action,
+    async preview(context) {
+      const [preview, undo] = await Promise.all([action.preview(context), planUndo(action, context)]);
+      if (preview.refused !== null) return preview;
+      plans.set(context.targets, undo);
+      const effects = typeof undo === 'string' ? [`This cannot be undone: ${undo}.`] : undo.effects;
+      return { ...preview, effects: [...preview.effects, ...effects] };
+    },
+    async run(context) {
+      const undo = plans.get(context.targets) ?? (await planUndo(action, context));
+      if (typeof undo === 'string' || context.choice === cancelChoice.id) return action.run(context);
+      const hint = `to undo this: ${await undo.save(context)}`;
+      context.log(`saved a snapshot; ${hint}`);
+      return `${await action.run(context)}\n${hint}`;
+    },
+  };
 }
 
 export function offerSnapshot(action: Action): Action {
   if (action.id === 'stack.snapshots') return action;
+  if (action.overwritesData) return saveSnapshotFirst(action);
   return {
     ...action,
     preview: async (context) => addOffer(action, context, await action.preview(context)),
     async run(context) {
       if (!context.choice.endsWith(suffix)) return action.run(context);
       const { planSnapshotChange } = await import('./request.ts');
-      const saving = await planSnapshotChange(context.dependencies, 'save', undefined, context.signal);
+      const saving = await planSnapshotChange(context.dependencies, { verb: 'save', signal: context.signal });
       const { text } = await saving.run(context);
       context.log(text);
       return `${text}; ${await action.run({ ...context, choice: context.choice.slice(0, -suffix.length) })}`;

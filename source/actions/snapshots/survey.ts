@@ -1,276 +1,310 @@
-/** Finds what a snapshot of a project holds, and what it leaves out. The project may run, be stopped, or be down. */
+/** Finds what a snapshot of a project holds, and what it leaves out. */
 import { posix } from 'node:path';
-import { StackError } from '../../base/errors.ts';
-import { formatFullList } from '../../base/format.ts';
-import { displayName } from '../../base/replicas.ts';
-import {
-  findDataDirectory,
-  isCustomaryDataPath,
-  listVolumeDirectories,
-  needsOwnDirectory,
-  readDataSetup,
-  type Startup,
-} from '../../guard/directories.ts';
-import { createRestartReader } from '../../guard/next-start.ts';
-import { type ResolvedLaunchService, resolveServices } from '../../platform/compose/project/compare.ts';
-import { readLaunch } from '../../platform/compose/project/launch.ts';
-import {
-  findPlace,
-  formatPlace,
-  listMounts,
-  listNextMounts,
-  type Mounts,
-  type Place,
-} from '../../platform/compose/project/mounts.ts';
+import { formatFullList, sanitizeLine } from '../../base/format.ts';
+import { shell } from '../../base/quoting.ts';
+import { compareByName } from '../../base/topology.ts';
+import { warnOnce } from '../../base/warnings.ts';
+import { isCustomaryDataPath, listVolumeDirectories } from '../../guard/directories.ts';
+import { findPlace, formatPlace, listMounts } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import type { ImageDetails, Platform } from '../../platform/platform.ts';
-import { assignReplicaNames } from '../../platform/replicas.ts';
 import { isAnonymousVolume, isWithinFolder } from '../../platform/storage.ts';
 import type { VolumeDefinition } from '../../platform/volumes.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
-import type { ReadContainerFile } from '../../systems/find/discovery-types.ts';
-import { createNextReader, predictStartup } from '../project/next-container.ts';
+import { readServers, type Server, type Servers } from './servers.ts';
+import { isLive, type ProjectServices, readServices, type Service } from './services.ts';
+import { findExclusions, nameSetting, readSettings, type Settings } from './settings.ts';
 import { openVolumes, type Source } from './store.ts';
 
-/** A container of the project, or a service that has none. */
-export type Service = {
+/** What a snapshot leaves out. `why` is shown in parentheses. */
+export type Omission = {
   readonly name: string;
-  readonly details: ContainerDetails | null;
-  /** Set if it has no container. */
-  readonly definition: ResolvedLaunchService | null;
-  readonly startup: Startup;
-  readonly image: ImageDetails | null;
-  /** Only the mounts that it can write to. */
-  readonly mounts: Mounts;
-  readonly read: ReadContainerFile;
+  readonly why: string;
+  /** The service that can write to it. */
+  readonly service?: string | undefined;
+  /** Set if a snapshot would not be whole without it. */
+  readonly remedy?: string;
+  /** A stop of the service empties it. */
+  readonly isInMemory?: true;
+  /** For a server's host folder: what it is if a snapshot shows that it has data. */
+  readonly source?: Source;
 };
 
-export type Survey = {
-  readonly services: readonly Service[];
-  readonly sources: readonly Source[];
-  /** `why` is shown in parentheses. `isServerData`: a server is known or likely to keep data there. */
-  readonly omitted: readonly { readonly name: string; readonly why: string; readonly isServerData?: boolean }[];
-  /** The images in which the copying may run, those of servers first. */
-  readonly images: readonly string[];
-  /** The folder whose git branch a snapshot records. */
-  readonly repository: string | undefined;
-};
+export type Survey = ProjectServices &
+  Servers & { readonly sources: readonly Source[]; readonly omitted: readonly Omission[] };
 
-type Project = {
-  readonly services: readonly Service[];
-  readonly folder: string | undefined;
-  readonly failure?: string;
-};
+/** The entry of `omitted` for the folders and external volumes that only unreadable Compose files name. */
+const unreadServices = 'the folders of services without a container';
 
-/** Lists the project's services and images, which is all that the list of snapshots needs. @throws StackError */
-export async function readServices(
-  dependencies: ActionDependencies,
-): Promise<Project & Pick<Survey, 'images' | 'repository'>> {
-  const project = await readProject(dependencies);
-  const servers = project.services.filter(({ startup }) => needsOwnDirectory(startup));
-  // With the containerd image store, a build can remove a container's image. Its name then stands for the new one.
-  const images = [...servers, ...project.services].flatMap(
-    ({ image, details }) => image?.id ?? details?.container.image ?? [],
-  );
-  // The included stack's files are not the user's, whose branch is that of the current folder.
-  const isShipped = project.services.some(({ startup }) => startup.origin.isShipped);
-  return { ...project, images: [...new Set(images)], repository: isShipped ? process.cwd() : project.folder };
-}
+/** The name of an anonymous volume, and of a folder in no volume. */
+export const namePlace = (path: string, service: string): string => `${path} of ${service}`;
+/** Snapshots store this text, and a restore looks for it, so it must not change. */
+export const nameServerData = (service: string): string => `the data of ${service}`;
 
-async function readProject(dependencies: ActionDependencies): Promise<Project> {
-  const { platform, engine } = dependencies;
-  await openVolumes(platform);
-  const containers = assignReplicaNames(await dependencies.containers());
-  const present = await Promise.all(containers.map((details) => describeContainer(platform, details)));
-  const folder = containers.find(({ origin }) => origin.folder)?.origin.folder;
-  try {
-    const { project, containers: all, files } = await dependencies.compose();
-    const hasContainer = (service: string): boolean =>
-      containers.some(({ container, origin }) => container.service === service && !origin.isOneOff);
-    if (project.file.services.every((service) => hasContainer(service.name))) return { services: present, folder };
-
-    const launch = await readLaunch(engine, project, all, files);
-    const resolved = await resolveServices(engine, launch, launch.profiles, 'keep');
-    const absent = resolved.filter(({ declared }) => !hasContainer(declared.name));
-    const unresolved = project.file.services
-      .map(({ name }) => name)
-      .filter((name) => !hasContainer(name) && !absent.some(({ declared }) => declared.name === name));
-    return {
-      services: [...present, ...absent.map((service) => describeAbsent(platform, service))],
-      folder: project.folder,
-      ...(unresolved.length > 0 && { failure: `Compose cannot resolve ${formatFullList(unresolved)}` }),
-    };
-  } catch (error) {
-    // The containers know their own mounts, so a broken file must not keep their data from being saved.
-    if (!(error instanceof StackError) || containers.length === 0) throw error;
-    return { services: present, folder, failure: error.message };
-  }
-}
-
-const omitPaths = (mounts: Mounts, paths: readonly string[]): Mounts =>
-  new Map([...mounts].filter(([path]) => !paths.includes(path)));
-
-async function describeContainer(platform: Platform, details: ContainerDetails): Promise<Service> {
-  const readOnly = (details.mounts ?? []).filter(({ isReadOnly }) => isReadOnly).map(({ destination }) => destination);
-  return {
-    name: details.origin.isOneOff ? details.container.name : displayName(details.container),
-    details,
-    definition: null,
-    startup: details,
-    image: (await platform.inspectImage?.(details.imageId ?? details.container.image)) ?? null,
-    mounts: omitPaths(listMounts(details), readOnly),
-    read: createRestartReader(platform, details),
-  };
-}
-
-function describeAbsent(platform: Platform, definition: ResolvedLaunchService): Service {
-  const { declared, resolved, config, image, project } = definition;
-  const mounts = listNextMounts(resolved, config, new Map(), { imageVolumes: image?.volumes ?? [] });
-  const readOnly = (resolved.volumes ?? []).filter((volume) => volume.read_only).map(({ target }) => target);
-  const predicted = predictStartup(definition);
-  return {
-    name: declared.name,
-    details: null,
-    definition,
-    startup: { ...predicted, origin: { ...predicted.origin, isShipped: project.isShipped } },
-    image,
-    mounts: omitPaths(mounts, readOnly),
-    read: createNextReader(platform, definition, mounts, undefined, { mayUseHelper: true }),
-  };
-}
-
-/**
- * The entry of `omitted` for the folders and external volumes that only unreadable Compose files name. Snapshots store
- * this text, and a restore looks for it, so it must not change.
- */
-export const unreadServices = 'the folders of services without a container';
-
-export const nameAnonymousVolume = (path: string, service: string): string => `${path} of ${service}`;
-
-/** The official images set these variables. Others have the version only in their tag. */
-const versionVariable = /^(PG|REDIS|VALKEY|MYSQL|MARIADB|MONGO|RABBITMQ)_(MAJOR|VERSION)$/;
-const versionTag = /(?:^|\/)(?:postgres|postgresql|redis|valkey|mysql|mariadb|mongo|rabbitmq|etcd|\w+search):v?(\d+)/;
-
-/** Returns the major version of a service's server; null if its image does not show it. */
-export function findMajorVersion({ image, startup }: Service): string | null {
-  const env = image?.env ?? {};
-  const variable = Object.keys(env).find((name) => versionVariable.test(name));
-  // MariaDB's has Debian's epoch, as in `1:11.4.2+maria`.
-  const declared = /^(?:\d+:)?(\d+)/.exec(env[variable ?? ''] ?? '') ?? /\/postgresql\/(\d+)\//.exec(env.PATH ?? '');
-  return (declared ?? versionTag.exec(startup.container.image))?.[1] ?? null;
-}
+const hostFolderReason = `on the host, and not listed under ${nameSetting('include')}`;
+const excludedReason = `listed under ${nameSetting('exclude')}`;
+export const isExcluded = ({ why }: Omission): boolean => why === excludedReason;
+const toExclude = (name: string): string => `or list ${name} under ${nameSetting('exclude')}`;
 
 type Engine = {
-  readonly volumes: ReadonlyMap<string, VolumeDefinition>;
-  /** The volumes that a container outside the project can write to. */
-  readonly shared: ReadonlySet<string>;
+  readonly project: string;
   readonly folder: string | undefined;
+  readonly volumes: ReadonlyMap<string, VolumeDefinition>;
+  /** The containers outside the project. */
+  readonly strangers: readonly ContainerDetails[];
 };
-/** What one mount means for a snapshot. */
-type Use = { readonly source: Source } | Survey['omitted'][number];
+/** What one mount means for a snapshot. `names` are those by which the project file can exclude it. */
+type Use = { readonly names: readonly string[] } & ({ readonly taken: Source } | { readonly left: Omission });
+
+const volumeNames = ({ name, labels }: VolumeDefinition): readonly string[] => [
+  name,
+  labels['com.docker.compose.volume'] ?? name,
+];
+
+function take(source: Source): Use {
+  const own = 'volume' in source ? volumeNames(source.volume) : [];
+  return { taken: source, names: [...source.services, ...own, source.name] };
+}
+
+const leave = (left: Omission, ...more: readonly string[]): Use => ({
+  left,
+  names: [left.name, ...more, ...(left.service === undefined ? [] : [left.service])],
+});
 
 /** @throws StackError */
-export async function surveyProject(dependencies: ActionDependencies): Promise<Survey> {
+export async function surveyProject(dependencies: ActionDependencies, known?: ProjectServices): Promise<Survey> {
   const { platform, project } = dependencies;
-  const [{ services, images, folder, repository, failure }, volumes, all] = await Promise.all([
-    readServices(dependencies),
+  const [own, volumes, all] = await Promise.all([
+    known ?? readServices(dependencies),
     openVolumes(platform).then((access) => access.list()),
     platform.list(project),
   ]);
-  const strangers = all.filter(({ container, origin }) => container.project !== project && !origin.isOneOff);
-  const foreignMounts = strangers.flatMap(({ mounts = [] }) => mounts.filter(({ isReadOnly }) => !isReadOnly));
+  const [{ servers, access }, settings] = await Promise.all([
+    readServers(dependencies, own.services, all),
+    readSettings(dependencies, own),
+  ]);
+  const isHelper = ({ container, origin }: ContainerDetails): boolean =>
+    container.project === null && !!origin.isOneOff;
   const engine: Engine = {
+    project,
+    folder: own.origin?.folder,
     volumes: new Map(volumes.map((volume) => [volume.name, volume])),
-    shared: new Set(foreignMounts.flatMap(({ name }) => name ?? [])),
-    folder,
+    strangers: all.filter((details) => details.container.project !== project && !isHelper(details)),
   };
 
-  const labelled = volumes.filter((volume) => volume.project === project);
+  const mounted = own.services.flatMap((service) => listUses(service, servers.get(service.name), engine));
+  const isMounted = ({ name }: VolumeDefinition): boolean => mounted.some(({ names }) => names.includes(name));
+  const unmounted = volumes.filter((volume) => volume.project === project && !isMounted(volume));
   const uses = [
-    ...(await Promise.all(services.map((service) => listUses(service, engine)))).flat(),
-    ...labelled.map((volume) => judgeVolume({ name: volume.name, volume, services: [] }, engine, false)),
+    ...mounted,
+    ...unmounted.map((volume) => judgeVolume({ name: volume.name, volume, services: [] }, engine)),
   ];
-  const sources = mergeSources(uses.flatMap((use) => ('source' in use ? [use.source] : [])));
-  const omitted = uses.filter((use) => 'why' in use).filter((use) => !sources.some(({ name }) => name === use.name));
-  if (failure !== undefined) omitted.push({ name: unreadServices, why: failure });
-  const distinct = omitted.filter((use) => omitted.find(({ name }) => name === use.name) === use);
-  return { services, sources, omitted: distinct, images, repository };
+  const { sources, omitted } = applySettings(uses, settings, own.services);
+  const unread = own.failure === undefined ? [] : [{ name: unreadServices, why: own.failure }];
+  return { ...own, servers, access, sources, omitted: [...omitted, ...unread] };
 }
 
-function mergeSources(sources: readonly Source[]): readonly Source[] {
-  const merged = new Map<string, Source>();
-  for (const source of sources) {
-    const earlier = merged.get(source.name);
-    const services = [...new Set([...(earlier?.services ?? []), ...source.services])];
-    merged.set(source.name, { ...source, services, server: earlier?.server ?? source.server });
+function applySettings(
+  uses: readonly Use[],
+  settings: Settings,
+  services: readonly Service[],
+): Pick<Survey, 'sources' | 'omitted'> {
+  // The replicas of a service have names of their own.
+  const composeNames = new Map(services.map(({ name, details }) => [name, details?.container.service ?? name]));
+  const expand = (names: readonly string[]) => names.flatMap((name) => [name, composeNames.get(name) ?? name]);
+  const used = findExclusions(settings, expand([...uses.flatMap(({ names }) => names), ...composeNames.keys()]));
+  for (const { name } of settings.excluded.filter((entry) => !used.includes(entry)))
+    warnOnce(sanitizeLine(`${nameSetting('exclude')} has "${name}", which is no service, volume or mounted folder`));
+
+  const taken = [...settings.included];
+  const left: Omission[] = [];
+  for (const use of uses) {
+    const isListed = findExclusions(settings, expand(use.names)).length > 0;
+    if ('left' in use) {
+      const { name, service, isInMemory } = use.left;
+      left.push(isListed ? { name, service, why: excludedReason, ...(isInMemory && { isInMemory }) } : use.left);
+    } else if (isListed) left.push({ name: use.taken.name, service: use.taken.services[0], why: excludedReason });
+    else taken.push(use.taken);
   }
-  return [...merged.values()].toSorted((a, b) => a.name.localeCompare(b.name));
+
+  // A service that is left out still writes to a volume that it shares with the others.
+  const all = [...taken, ...uses.flatMap((use) => ('taken' in use ? use.taken : []))];
+  const sources = [...Map.groupBy(taken, ({ name }) => name).values()].map((same): Source => {
+    const source = same.find(({ server }) => server !== undefined) ?? (same[0] as Source);
+    const writers = all.filter(({ name }) => name === source.name).flatMap((other) => other.services);
+    const readers = left.filter(({ name }) => name === source.name).flatMap(({ service }) => service ?? []);
+    return { ...source, services: [...new Set([...writers, ...readers])].sort() };
+  });
+  const isHeld = ({ name, remedy }: Omission): boolean =>
+    sources.some(
+      (source) => name === source.name || (!remedy && 'only' in source && isWithinFolder(name, source.name)),
+    );
+  const omitted = [
+    ...Map.groupBy(
+      left.filter((omission) => !isHeld(omission)),
+      ({ name }) => name,
+    ).values(),
+  ].map((same) => same.find(({ remedy }) => remedy !== undefined) ?? (same[0] as Omission));
+  return { sources: sources.toSorted(compareByName), omitted: omitted.toSorted(compareByName) };
 }
 
-const notServerData = "a host folder that is no known server's data directory";
+/** Lists the containers outside the project that can write to the volume, or to a part of the folder. */
+function listOutsideWriters(source: Source, { strangers }: Engine): readonly ContainerDetails[] {
+  const isSame = ({ name, source: path }: NonNullable<ContainerDetails['mounts']>[number]): boolean =>
+    'volume' in source ? name === source.volume.name : path !== undefined && isWithinFolder(path, source.name);
+  return strangers.filter(({ mounts = [] }) => mounts.some((mount) => !mount.isReadOnly && isSame(mount)));
+}
 
-function judgeVolume(source: Source & { volume: VolumeDefinition }, { shared }: Engine, isServerData: boolean): Use {
-  const { name, volume } = source;
-  if (['tmpfs', 'ramfs'].includes(volume.options.type ?? '')) return { name, why: 'in memory', isServerData };
-  if (shared.has(volume.name)) return { name, why: 'also used outside the project', isServerData };
+const namesOf = (containers: readonly ContainerDetails[]): readonly string[] =>
+  containers.map(({ container }) => container.name).sort();
+
+/** A running container outside the project cannot be paused for the copy. A stopped one writes nothing. */
+function takeUnlessBusy(source: Source, engine: Engine): Use {
+  const use = take(source);
+  const running = namesOf(listOutsideWriters(source, engine).filter(isLive));
+  if (running.length === 0) return use;
+  const why = `in use by ${formatFullList(running)}, outside the project`;
+  const remedy = `run \`${shell`docker stop ${running[0] ?? ''}`}\`, ${toExclude(source.name)}`;
+  return leave({ name: source.name, why, service: source.services[0], remedy }, ...use.names);
+}
+
+const isInMemory = ({ options }: VolumeDefinition): boolean => ['tmpfs', 'ramfs'].includes(options.type ?? '');
+
+function judgeVolume(source: Source & { readonly volume: VolumeDefinition }, engine: Engine): Use {
+  const { name, volume, server } = source;
+  const [service] = source.services;
+  const omit = (why: string): Use => leave({ name, why, service }, ...volumeNames(volume));
+  if (isInMemory(volume)) return leave({ name, why: 'in memory', service, isInMemory: true }, ...volumeNames(volume));
+  if (server !== undefined) return takeUnlessBusy(source, engine);
+
   // Such a volume is a folder of the host or of a file server, and may hold the source code.
-  if (volume.options.device !== undefined && !isServerData) return { name, why: notServerData };
-  return { source };
+  if (volume.options.device !== undefined) return omit(`a view of ${volume.options.device}`);
+  const others = namesOf(listOutsideWriters(source, engine));
+  const isOwn = volume.project === engine.project && service !== undefined;
+  if (others.length > 0 && !isOwn) return omit(`also used by ${formatFullList(others)}, outside the project`);
+  return takeUnlessBusy(source, engine);
 }
 
-/** What is known about the server in a service. `directory` and `place` are null if it is unknown where its data is. */
-type Server = { readonly identity: Source['server']; readonly directory: string | null; readonly place: Place | null };
+/** Lists the server's directories that begin in this mount, as paths of the host. */
+function listHostDirectories({ mounts }: Service, { directories }: Server, target: string): readonly string[] {
+  const places = directories.map((directory) => findPlace(directory, mounts));
+  const paths = [...new Set(places.flatMap((place) => (place?.target === target ? formatPlace(place) : [])))];
+  return paths.filter((path) => !paths.some((other) => other !== path && isWithinFolder(path, other)));
+}
 
-function judgeFolder({ name }: Service, server: Server, path: string, folder: string, engine: Engine): readonly Use[] {
-  const { identity, directory, place } = server;
-  // Of a mount above the data directory, only that directory is taken.
-  const taken = path === place?.target ? formatPlace(place) : folder;
-  const holdsProject = engine.folder !== undefined && isWithinFolder(engine.folder, taken);
-  const holdsData = path === place?.target || (directory !== null && isWithinFolder(path, directory));
-  if (path === place?.target && !holdsProject)
-    return [{ source: { name: taken, folder: taken, services: [name], server: identity } }];
-  // Settings, scripts and sockets are not worth naming.
-  if (posix.extname(folder) !== '') return [];
-  const isServerData = holdsData || (identity !== undefined && isCustomaryDataPath(path));
-  return [{ name: taken, why: holdsProject ? "has the project's own files" : notServerData, isServerData }];
+function judgeFolder(
+  service: Service,
+  server: Server | undefined,
+  path: string,
+  folder: string,
+  engine: Engine,
+): Use[] {
+  const { name, mounts } = service;
+  const omission = { name: folder, why: hostFolderReason, service: name };
+  if (server === undefined) return [leave(omission)];
+
+  const toSource = (taken: string): Source => ({
+    name: taken,
+    folder: taken,
+    services: [name],
+    server: server.identity,
+  });
+  // Of a mount above a data directory, only that directory is taken.
+  const held = listHostDirectories(service, server, path);
+  const isLocated = server.directories.some((directory) => findPlace(directory, mounts) !== null);
+  const isInDirectory = server.directories.some((directory) => isWithinFolder(path, directory));
+  const isLikely = isCustomaryDataPath(path) && (isInDirectory || (!isLocated && !server.data?.isReported));
+  if (held.length === 0 && !isLikely) return [leave({ ...omission, source: toSource(folder) })];
+
+  return (held.length > 0 ? held : [folder]).map((taken) => {
+    if (engine.folder === undefined || !isWithinFolder(engine.folder, taken))
+      return takeUnlessBusy(toSource(taken), engine);
+    const why = `where ${name} keeps its data among the project's own files`;
+    return leave({ name: taken, why, service: name, remedy: `give ${name} a volume, ${toExclude(name)}` });
+  });
 }
 
 function judgeMountedVolume(
   service: Service,
-  server: Server,
+  server: Server | undefined,
   path: string,
   volume: VolumeDefinition,
   engine: Engine,
-): readonly Use[] {
-  const { identity, directory, place } = server;
-  const { details } = service;
-  const holdsData =
-    identity !== undefined && (directory === null || path === place?.target || isWithinFolder(path, directory));
+): Use[] {
+  const { details, mounts } = service;
   const isAnonymous = isAnonymousVolume(volume.name);
-  if (isAnonymous && (details === null || details.origin.isOneOff)) return [];
+  if (isAnonymous && details === null) return [];
+  const name = isAnonymous ? namePlace(path, service.name) : volume.name;
+  if (isAnonymous && details?.origin.isOneOff) return [leave({ name, why: 'temporary', service: service.name })];
 
-  const name = isAnonymous ? nameAnonymousVolume(path, service.name) : volume.name;
+  const directories = server?.directories ?? [];
+  const isAmongData = (directory: string): boolean =>
+    findPlace(directory, mounts)?.target === path || isWithinFolder(path, directory);
+  const holdsData = server !== undefined && (directories.length === 0 || directories.some(isAmongData));
   const isReproducible = isAnonymous && details !== null && !listVolumeDirectories(details).includes(path);
-  if (isReproducible && !holdsData) return [{ name, why: 'dependencies or a cache' }];
-  const source = { name, volume, services: [service.name], server: holdsData ? identity : undefined };
-  return [judgeVolume(source, engine, holdsData)];
+  if (isReproducible && !holdsData) return [leave({ name, why: 'dependencies or a cache', service: service.name })];
+  return [
+    judgeVolume({ name, volume, services: [service.name], server: holdsData ? server.identity : undefined }, engine),
+  ];
 }
 
-async function listUses(service: Service, engine: Engine): Promise<readonly Use[]> {
-  const { name, details, mounts, startup, read } = service;
-  const isServer = needsOwnDirectory(startup) && !details?.origin.isOneOff;
-  const directory = isServer ? ((await readDataSetup(startup, read))?.directory ?? findDataDirectory(startup)) : null;
-  const identity = isServer
-    ? { service: name, versions: [findMajorVersion(service)].filter((version) => version !== null) }
-    : undefined;
-  const server = { identity, directory, place: findPlace(directory, mounts) };
+/** Judges the data of a server that no mount keeps: in its container's own files, in a tmpfs, or only in its memory. */
+function judgeUnmountedData(
+  { name, mounts }: Service,
+  details: ContainerDetails,
+  server: Server,
+  engine: Engine,
+): Use[] {
+  const { identity, directories, data } = server;
+  const remedy = `give ${name} a volume, ${toExclude(name)}`;
+  const refuse = (why: string): Use[] => [leave({ name: nameServerData(name), why, service: name, remedy })];
+  const source = { services: [name], server: identity, container: details.container.name };
+  if (directories.length === 0)
+    return [...mounts.values()].some(({ type }) => type !== 'tmpfs') ? [] : refuse('in an unknown directory');
 
-  const uses = [...mounts].flatMap(([path, { type, source }]) => {
+  const all = listMounts(details);
+  const findMount = (directory: string) =>
+    [...all].filter(([path]) => isWithinFolder(directory, path)).toSorted(([a], [b]) => b.length - a.length)[0]?.[1];
+  const isVolatile = (directory: string): boolean => {
+    const mount = findMount(directory);
+    const volume = engine.volumes.get(mount?.source ?? '');
+    return mount?.type === 'tmpfs' || isWithinFolder(directory, '/dev/shm') || (!!volume && isInMemory(volume));
+  };
+  // No files can be put there before the server starts.
+  if (directories.some(isVolatile)) return isLive(details) ? refuse('in a tmpfs') : [];
+  if (data?.isCache) {
+    const path = posix.join(directories[0] ?? '', data.nextFile?.name ?? 'dump.rdb');
+    return isLive(details) ? [take({ ...source, name: `the keys of ${name}`, path, isMemory: true })] : [];
+  }
+
+  const own = directories.filter((directory) => findMount(directory) === undefined);
+  const outermost = own.filter((path) => !own.some((other) => other !== path && isWithinFolder(path, other)));
+  return [...new Set(outermost)].flatMap((path) => {
+    // A restore replaces the whole directory. Redis may share its own with a program, or even save to `/`.
+    const isShared = path === '/' || (data?.files !== undefined && !isCustomaryDataPath(path));
+    if (isShared || [...all.keys()].some((target) => isWithinFolder(target, path)))
+      return refuse(`among other files in ${path}, and in no volume`);
+    return [take({ ...source, name: namePlace(path, name), path })];
+  });
+}
+
+function listUses(service: Service, server: Server | undefined, engine: Engine): readonly Use[] {
+  const { name, details, mounts } = service;
+  const uses = [...mounts].flatMap(([path, { type, source }]): Use[] => {
     if (type === 'bind') return judgeFolder(service, server, path, source, engine);
+    if (type === 'tmpfs' && details !== null)
+      return [leave({ name: namePlace(path, name), why: 'in memory', service: name, isInMemory: true })];
     const volume = engine.volumes.get(source);
     return volume === undefined ? [] : judgeMountedVolume(service, server, path, volume, engine);
   });
-  const hasNoStorage = directory === null ? uses.length === 0 : server.place === null;
-  if (!isServer || details === null || !hasNoStorage) return uses;
-  return [...uses, { name: `the data of ${name}`, why: 'in no volume', isServerData: true }];
+  return server === undefined || details === null
+    ? uses
+    : [...uses, ...judgeUnmountedData(service, details, server, engine)];
+}
+
+/** Says why a snapshot of these services would not be whole, one line for each cause; null if it would. */
+export function findGaps(omitted: readonly Omission[]): string | null {
+  const gaps = omitted.filter(({ remedy }) => remedy !== undefined);
+  return gaps.length === 0
+    ? null
+    : gaps.map(({ name, why, remedy }) => sanitizeLine(`it would lack ${name} (${why}); ${remedy}`)).join('\n');
 }

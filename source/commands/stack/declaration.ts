@@ -115,17 +115,26 @@ export const init = declareCommand({
   examples: ['paws-top init'],
 });
 
-const snapshotFlags = { yes, yesRemote, dryRun, json: toggle('print the list, or the saved snapshot, as JSON') };
+const snapshotFlags = {
+  yes,
+  yesRemote,
+  dryRun,
+  allowDataLoss,
+  savedIn: text('DIR', 'use the snapshots that another folder has saved under this project name', {
+    completion: 'file',
+  }),
+  json: toggle('print the list, or the saved snapshot, as JSON'),
+};
 export type SnapshotFlags = FlagValues<typeof snapshotFlags>;
 
 export const snapshot = declareCommand({
   description: "save the project's volumes at one instant, and restore them",
   argsUsage: '[ACTION] [NAME]',
   maxArgs: 2,
-  completion: ['list', 'save', 'restore', 'delete'],
+  completion: ['list', 'save', 'restore', 'delete', 'prune'],
   flags: snapshotFlags,
   details:
-    'ACTION is list (the default), save, restore or delete. Without a NAME, save uses the git branch and the time. A restore first saves the present state, so it can be undone. See "paws-top help data-safety".',
+    'ACTION is list (the default), save, restore, delete, or prune, which deletes the automatic snapshots. Without a NAME, save uses the git branch and the time. A restore first saves the present state, so it can be undone. See "paws-top help data-safety".',
   exitCodes: mutatingExitCodes,
   examples: [
     'paws-top snapshot save before-migration',

@@ -94,9 +94,11 @@ async function remove(context: Context, platform: Platform): Promise<void> {
     // Another change may have ended since the plan was made.
     if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
     // Check again, because a server that was empty may have received data while the prompt was open.
-    if (asks && !volumes)
-      await assertRemovalIsSafe(removal, { ...context, acceptedDoubts, progress: { note: () => {} } });
-    await applyPlan(plan, context);
+    const current =
+      asks && !volumes
+        ? await assertRemovalIsSafe(removal, { ...context, acceptedDoubts, progress: { note: () => {} } })
+        : answer;
+    await applyPlan(plan, context, current?.savedFirst);
   });
   if (volumes && (await hasStore(platform, name)))
     stderr.write('kept the snapshots, which `paws-top snapshot list` shows\n');
@@ -122,9 +124,11 @@ function printTakeDown(output: ProgressOutput, plan: TakeDownPlan): void {
   else printPlan(output, [...effects, ...warnings], formatCommands(plan));
 }
 
-async function applyPlan(plan: TakeDownPlan, context: Context): Promise<void> {
+async function applyPlan(plan: TakeDownPlan, context: Context, saved: readonly string[] | undefined): Promise<void> {
   if (!plan.isPartial) await stopMetricsProcess(context.env, plan.name);
-  const summary = await takeDown(plan, context);
+  const { openDependencies, allowDataLoss = false } = context;
+  const savedFirst = saved && { containers: saved, openDependencies, mayFail: allowDataLoss };
+  const summary = await takeDown(plan, { ...context, savedFirst });
   if (summary !== null) return context.progress.done(summary);
 
   const { volumes } = await plan.remover.list(plan.name);

@@ -14,7 +14,7 @@ async function save(
 ): Promise<void> {
   const { planSnapshotChange } = await import('../../actions/snapshots/request.ts');
   const log = (text: string): void => void stderr.write(`${text}\n`);
-  const saving = await planSnapshotChange(dependencies, 'save', undefined, signal);
+  const saving = await planSnapshotChange(dependencies, { verb: 'save', signal });
   printPlan(stderr, saving.effects);
   log((await saving.run({ dependencies, signal, log })).text);
 }

@@ -1,4 +1,5 @@
 import { loadDumpOperations } from '../../actions/operable-systems.ts';
+import { saveSnapshotFirst } from '../../actions/snapshots/offer.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { includedStackName } from '../../base/topology.ts';
 import { findRemoteName } from '../../platform/platform.ts';
@@ -8,7 +9,6 @@ import type { CommandDependencies } from '../command-dependencies.ts';
 import { isConfirmedByFlag, requireConsent } from '../consent.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import type { RestoreFlags } from './declaration.ts';
-import { offerOpenSnapshot } from './offer-snapshot.ts';
 import { createProgressReporter } from './progress.ts';
 import { runBackupOrRestore } from './with-project.ts';
 
@@ -72,7 +72,7 @@ async function planRestore(
     dependencies.stackState(),
     command.flags.cluster,
   );
-  const action = createRestoreAction(toSettings(command));
+  const action = saveSnapshotFirst(createRestoreAction(toSettings(command)));
   // The result is not needed. This call waits for a primary, and throws if there is none.
   await selectSource(dependencies);
   const stackState = dependencies.stackState();
@@ -97,7 +97,7 @@ async function confirmAndRestore(
   const { file, signal } = request;
   const refusal = await findAddressRefusal(command, dependencies, request).catch(throwAsUnchanged);
   if (refusal !== null) throw refusal;
-  // A restore cannot be undone, so it does not choose between the folder's project and the stack of this variable.
+  // A restore overwrites data, so it does not choose between the folder's project and the stack of this variable.
   if (
     env.PAWS_PROJECT &&
     (flags.project ?? flags.composeFile) === undefined &&
@@ -119,9 +119,8 @@ async function confirmAndRestore(
     throw new StackError('precondition.in-place-required', message);
   }
   const summary = isInPlace ? { summary: `This will ${inPlaceChoice.label}.` } : {};
-  const saveSnapshot = offerOpenSnapshot({ stderr, signal }, dependencies);
   const word = dependencies.project;
-  await requireConsent(flags, { remote, subject: 'restoring', ...summary, word, saveSnapshot, signal });
+  await requireConsent(flags, { remote, subject: 'restoring', ...summary, word, signal });
 
   const progress = createProgressReporter({ output: stderr, env, color });
   progress.step('restore');

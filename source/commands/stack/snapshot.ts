@@ -1,34 +1,40 @@
-/** `paws-top snapshot`: lists, saves, restores and deletes snapshots of the project's volumes. */
+/** `paws-top snapshot`: lists, saves, restores, deletes and prunes snapshots of the project's volumes. */
 
-import {
-  describeSnapshot,
-  listSnapshots,
-  planSnapshotChange,
-  type SnapshotVerb,
-} from '../../actions/snapshots/request.ts';
-import type { SavedSnapshot } from '../../actions/snapshots/store.ts';
+import { describeDiskUse, describeSnapshot, listSnapshots } from '../../actions/snapshots/list.ts';
+import { selectSnapshots } from '../../actions/snapshots/origin.ts';
+import { planSnapshotChange, type SnapshotRequest } from '../../actions/snapshots/request.ts';
+import { readServices } from '../../actions/snapshots/services.ts';
+import { assertAccepted } from '../../actions/snapshots/stop.ts';
+import type { SavedSnapshot, Source } from '../../actions/snapshots/store.ts';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
+import { shell } from '../../base/quoting.ts';
 import { findRemoteName } from '../../platform/platform.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { cell, formatTable, rightAlignedCell } from '../../text/plain-table.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { requireConsent } from '../consent.ts';
-import { invalidValueError } from '../flags.ts';
+import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import type { SnapshotFlags } from './declaration.ts';
 import { printPlan } from './print-plan.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
 
-const verbs = ['list', 'save', 'restore', 'delete'] as const;
+const verbs = ['list', 'save', 'restore', 'delete', 'prune'] as const;
 
-const toJson = ({ name, createdAt, branch, size, kind, sources }: SavedSnapshot) => ({
+function describeSource(source: Source): object {
+  if ('volume' in source) return { volume: source.volume.name };
+  return 'folder' in source ? { folder: source.name } : { container: source.container, folder: source.path };
+}
+
+const toJson = ({ name, createdAt, branch, origin, size, kind, sources }: SavedSnapshot) => ({
   name,
   createdAt,
   branch,
+  savedIn: origin?.folder ?? null,
   size,
   isAutomatic: kind !== 'manual',
-  sources: sources.map((source) => ('volume' in source ? { volume: source.volume.name } : { folder: source.folder })),
+  sources: sources.map(describeSource),
 });
 
 const printJson = ({ stdout }: CommandDependencies<SnapshotFlags>, fields: object): Promise<void> =>
@@ -38,9 +44,12 @@ const printJson = ({ stdout }: CommandDependencies<SnapshotFlags>, fields: objec
 export async function snapshotCommand(command: CommandDependencies<SnapshotFlags>): Promise<number> {
   const [word = 'list', name] = command.args;
   const verb = verbs.find((known) => known === word);
-  if (verb === undefined) throw invalidValueError(`snapshot requires list, save, restore or delete, but got "${word}"`);
-  if (verb === 'list' && name !== undefined)
-    throw new StackError('usage.unexpected-argument', 'snapshot list takes no NAME');
+  if (verb === undefined)
+    throw invalidValueError(`snapshot requires list, save, restore, delete or prune, but got "${word}"`);
+  const { savedIn } = command.flags;
+  if ((verb === 'list' || verb === 'prune') && name !== undefined)
+    throw new StackError('usage.unexpected-argument', `snapshot ${verb} takes no NAME`);
+  if (verb === 'save' && savedIn !== undefined) throw conflictingFlagsError('snapshot save does not take --saved-in');
   if (name === undefined && (verb === 'restore' || verb === 'delete'))
     throw new StackError(
       'usage.missing-argument',
@@ -53,8 +62,8 @@ export async function snapshotCommand(command: CommandDependencies<SnapshotFlags
   try {
     const opened = await runUntilAborted(signal, () => openProjectDependencies(command));
     close = opened.close;
-    if (verb === 'list') await printList(command, await listSnapshots(opened.dependencies, signal));
-    else await change(command, opened.dependencies, { verb, name, signal });
+    if (verb === 'list') await printList(command, opened.dependencies, signal);
+    else await change(command, opened.dependencies, { verb, name, savedIn, signal });
     return 0;
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -67,30 +76,43 @@ export async function snapshotCommand(command: CommandDependencies<SnapshotFlags
 
 async function printList(
   command: CommandDependencies<SnapshotFlags>,
-  snapshots: readonly SavedSnapshot[],
+  dependencies: ActionDependencies,
+  signal: AbortSignal,
 ): Promise<void> {
   const { flags, stdout, stderr } = command;
-  if (flags.json) return printJson(command, { snapshots: snapshots.map(toJson) });
+  const { savedIn } = flags;
+  const project = await readServices(dependencies);
+  const list = await listSnapshots(dependencies, project, { signal, savedIn });
+  const snapshots = savedIn === undefined ? list.snapshots : selectSnapshots(list.snapshots, { ...project, savedIn });
+  const { total: diskBytes, freed: automaticBytes } = list.disk;
+  if (flags.json) return printJson(command, { snapshots: snapshots.map(toJson), diskBytes, automaticBytes });
   if (snapshots.length === 0) return void stderr.write('no snapshots; `paws-top snapshot save` makes one\n');
 
-  const rows = snapshots
-    .map((snapshot) => describeSnapshot(snapshot, Date.now()))
-    .map(({ name, age, size, branch }) => [cell(name), rightAlignedCell(age), rightAlignedCell(size), cell(branch)]);
+  const described = snapshots.map((snapshot) => describeSnapshot(snapshot, project.origin, Date.now()));
   const head = ['NAME', rightAlignedCell('AGE'), rightAlignedCell('SIZE'), 'BRANCH'];
+  if (described.some(({ folder }) => folder !== '')) head.push('SAVED IN');
+  const rows = described.map(({ name, age, size, branch, folder }) =>
+    [cell(name), rightAlignedCell(age), rightAlignedCell(size), cell(branch), cell(folder)].slice(0, head.length),
+  );
   // A clipped name could not be restored.
   await stdout.write(`${formatTable(head, rows, { ...stdout, width: Number.POSITIVE_INFINITY }).join('\n')}\n`);
+  const prune =
+    savedIn === undefined ? 'paws-top snapshot prune' : shell`paws-top snapshot prune --saved-in ${savedIn}`;
+  stderr.write(`${describeDiskUse(list)}${list.prunable.length === 0 ? '' : ` To delete those: ${prune}`}\n`);
 }
-
-type Request = { readonly verb: SnapshotVerb; readonly name: string | undefined; readonly signal: AbortSignal };
 
 async function change(
   command: CommandDependencies<SnapshotFlags>,
   dependencies: ActionDependencies,
-  { verb, name, signal }: Request,
+  request: SnapshotRequest,
 ): Promise<void> {
   const { flags, stdout, stderr, env, color } = command;
-  const planned = await planSnapshotChange(dependencies, verb, name, signal);
-  printPlan(flags.dryRun ? stdout.stream : stderr, planned.effects);
+  const { verb, signal } = request;
+  const planned = await planSnapshotChange(dependencies, request);
+  const isAccepted = (): boolean => flags.allowDataLoss === true;
+  assertAccepted({ isAccepted }, planned.dangers);
+  const losses = planned.dangers.map(({ text }) => `${text}.`);
+  printPlan(flags.dryRun ? stdout.stream : stderr, [...losses, ...planned.effects]);
   if (flags.dryRun) return;
   const remote = findRemoteName(dependencies.platform);
   if (planned.needsConsent || remote !== null) await requireConsent(flags, { remote, signal });
@@ -98,7 +120,8 @@ async function change(
   const progress = createProgressReporter({ output: stderr, env, color });
   progress.step(verb);
   try {
-    const { text, snapshot } = await planned.run({
+    const { text, snapshots } = await planned.run({
+      isAccepted,
       dependencies,
       signal,
       log: progress.note,
@@ -106,7 +129,9 @@ async function change(
     });
     progress.done('');
     progress.close('done');
-    await (flags.json ? printJson(command, { snapshot: toJson(snapshot) }) : stdout.write(`${text}\n`));
+    const described = snapshots.map(toJson);
+    const fields = verb === 'prune' ? { snapshots: described } : { snapshot: described[0] };
+    await (flags.json ? printJson(command, fields) : stdout.write(`${text}\n`));
   } catch (error) {
     progress.close('failed');
     throw error;

@@ -160,6 +160,15 @@ export const projectSchema = z
       .record(z.string(), z.enum(jobAnswers))
       .optional()
       .describe('When each finished job runs again: always (as with Compose), or manual.'),
+    snapshots: z
+      .strictObject({
+        include: oneOrManySchema(z.string())
+          .optional()
+          .describe('Further folders and files of the host to save, relative to this file.'),
+        exclude: oneOrManySchema(z.string()).optional().describe('Services, volumes and host folders to leave out.'),
+      })
+      .optional()
+      .describe('What snapshots hold.'),
     commands: z.record(z.string(), projectCommand).optional().describe("The team's own commands, by name."),
     app: createAppsSchema('optional'),
     rehearse: z

@@ -338,7 +338,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     },
     configuration: (id) => readConfiguration(docker, id),
     openFiles: async () => (await import('./files.ts')).createFileInspector(docker),
-    openVolumes: async () => (await import('./volume-shell.ts')).createVolumeAccess(docker),
+    openVolumes: async () => (await import('./volume-access.ts')).createVolumeAccess(docker),
     isFolderEmpty: async (id, path) => (await import('./volumes.ts')).isFolderEmpty(docker, id, path),
     async storage(details) {
       const { describeEngineStorage } = await import('./storage.ts');

@@ -1,45 +1,25 @@
-/** Implements `VolumeAccess` with a helper container whose shell reads scripts from its input. */
+/** Implements `VolumeShell` with a helper container whose shell reads scripts from its input. */
 import { randomUUID } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { ignoreError } from '../../base/debug.ts';
 import { StackError } from '../../base/errors.ts';
-import { compareByName } from '../../base/topology.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { waitUntil } from '../../base/wait.ts';
 import { demuxExecStream } from '../demux.ts';
 import { isNotFoundError } from '../platform.ts';
-import type { ScriptResult, ShellMount, ShellOptions, VolumeAccess, VolumeShell } from '../volumes.ts';
+import type { ContainerPath, ScriptResult, ShellMount, ShellOptions, VolumeShell } from '../volumes.ts';
 import { removeHelper } from './control.ts';
 import { helperContainerLabel } from './details.ts';
-import { getJson, postForConnection, sendMutatingRequest, withEngineTimeout } from './request.ts';
+import { getJson, getStream, postForConnection, sendMutatingRequest, withEngineTimeout } from './request.ts';
 
 const timeoutMs = 30_000;
 /** Copying hundreds of gigabytes takes hours, and the user can cancel. */
 const scriptTimeoutMs = 12 * 3_600_000;
 const maxErrorLength = 2_000;
 
-type Strings = Readonly<Record<string, string>> | null;
-type VolumeResponse = { Name: string; Driver: string; Options?: Strings; Labels?: Strings };
-
-export const createVolumeAccess = (docker: Docker): VolumeAccess => ({
-  async list() {
-    const response = await getJson(docker, { operation: 'list volumes', path: '/volumes', timeoutMs });
-    const volumes = ((response as { Volumes?: readonly VolumeResponse[] | null }).Volumes ?? []).map((volume) => ({
-      name: volume.Name,
-      project: volume.Labels?.['com.docker.compose.project'],
-      driver: volume.Driver,
-      options: volume.Options ?? {},
-      labels: volume.Labels ?? {},
-    }));
-    // The engine's order changes between responses.
-    return volumes.sort(compareByName);
-  },
-  async remove(name) {
-    const path = `/volumes/${encodeURIComponent(name)}`;
-    await sendMutatingRequest(docker, { method: 'DELETE', operation: 'remove volume', path, timeoutMs });
-  },
-  openShell: (options) => openShell(docker, options),
-});
+/** They clear the project label, which a helper would inherit from an image that Compose has built. */
+export const helperLabels = { [helperContainerLabel]: 'paws-top.volumes', 'com.docker.compose.project': '' };
 
 function describeContainer({ image, mounts }: ShellOptions): object {
   const toVolumeMount = (mount: ShellMount): readonly object[] => {
@@ -55,8 +35,7 @@ function describeContainer({ image, mounts }: ShellOptions): object {
     User: '0',
     WorkingDir: '/',
     Env: ['LC_ALL=C'],
-    // Clear the project label, which the helper would inherit from an image that Compose has built.
-    Labels: { [helperContainerLabel]: 'paws-top.volumes', 'com.docker.compose.project': '' },
+    Labels: helperLabels,
     Healthcheck: { Test: ['NONE'] },
     // The engine closes the input when this process goes away, even by SIGKILL.
     OpenStdin: true,
@@ -77,6 +56,9 @@ function describeContainer({ image, mounts }: ShellOptions): object {
 const statusOf = (error: unknown): number | undefined =>
   error instanceof StackError ? (error.cause as { statusCode?: number } | undefined)?.statusCode : undefined;
 
+/** Docker answers 409 for a name that is taken, and Podman 500. */
+export const isNameTaken = (error: unknown): boolean => /already in use/.test(String((error as Error).cause));
+
 /** Returns the container's ID; null if the image is missing. */
 async function createContainer(docker: Docker, options: ShellOptions): Promise<string | null> {
   const { name } = options;
@@ -91,8 +73,7 @@ async function createContainer(docker: Docker, options: ShellOptions): Promise<s
     return await create();
   } catch (error) {
     if (isNotFoundError(error)) return null;
-    // Docker answers 409 for a name that is taken, and Podman 500.
-    if (!/already in use/.test(String((error as Error).cause))) throw error;
+    if (!isNameTaken(error)) throw error;
     await removeAndWait(docker, name);
     return create();
   }
@@ -110,7 +91,24 @@ async function removeAndWait(docker: Docker, id: string): Promise<void> {
     throw new StackError('timeout', `the engine did not remove the helper container ${id}`);
 }
 
-async function openShell(docker: Docker, options: ShellOptions): Promise<VolumeShell | null> {
+/** Streams an archive from one container to another, with the owners, modes and times of its files. */
+async function copyBetween(docker: Docker, from: ContainerPath, to: ContainerPath, signal: AbortSignal): Promise<void> {
+  const path = `/containers/${encodeURIComponent(from.container)}/archive`;
+  const call = { operation: `read ${from.path}`, path, query: { path: from.path }, timeoutMs };
+  const archive = await getStream(docker, call, signal);
+  const broken = new Promise<never>((_, reject) => archive.on('error', reject));
+  const put = () => docker.getContainer(to.container).putArchive(archive, { path: to.path, abortSignal: signal });
+  await withEngineTimeout(`write to ${to.path}`, scriptTimeoutMs, () => Promise.race([put(), broken])).catch(
+    (error: unknown) => {
+      archive.destroy();
+      signal.throwIfAborted();
+      if (!(error instanceof StackError)) throw error;
+      throw new StackError('rejected.copy-failed', sanitizeLine(`cannot copy ${from.path}: ${error.cause ?? error}`));
+    },
+  );
+}
+
+export async function openShell(docker: Docker, options: ShellOptions): Promise<VolumeShell | null> {
   const { signal, cleanup } = options;
   signal.throwIfAborted();
   const id = await createContainer(docker, options);
@@ -126,6 +124,12 @@ async function openShell(docker: Docker, options: ShellOptions): Promise<VolumeS
     stream.write(`cleanup() { ${cleanup}\n}; trap cleanup EXIT; trap 'kill -KILL -1; wait; exit 1' TERM\n`);
     return {
       run,
+      fetch: (from, folder) =>
+        copyBetween(docker, from, { container: id, path: folder }, signal).then(
+          () => true,
+          (error: unknown) => (isNotFoundError(error) ? false : Promise.reject(error)),
+        ),
+      send: (path, to) => copyBetween(docker, { container: id, path }, to, signal),
       async close() {
         // After a cancellation, the helper cleans up by itself, so that Ctrl+C ends this process at once.
         const terminate = { ...call, path: `/containers/${id}/kill`, query: { signal: 'SIGTERM' } };

@@ -7,6 +7,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { ExaminedMember } from '../clients/connection.ts';
 import type { ReadContainerFile } from '../find/discovery-types.ts';
 import type { OrderStart, StoredMember } from './actions/start-order.ts';
+import type { SystemUndo } from './actions/types.ts';
 
 /** Why a copy would fail, or else what could not be checked. Each of `unknowns` completes "it is unknown whether". */
 export type CopyCheck = { readonly obstacle: string } | { readonly unknowns: readonly string[] };
@@ -59,7 +60,11 @@ export type DataRules<Report = never> = {
    */
   describeCrashLoss?(access: MemberAccess): Promise<string | null>;
   /** Writes what the member has only in memory to its files. It changes no file if there is nothing. @throws StackError */
-  saveMemory?(access: MemberAccess): Promise<void>;
+  saveMemory?(access: MemberAccess, options: SaveMemoryOptions): Promise<void>;
+  /** Whether its memory is unchanged since it was last saved. @throws StackError */
+  isMemorySaved?(access: MemberAccess): Promise<boolean>;
+  /** For a member that saves nothing by itself: plans to free the `path` of its data file for a temporary one. */
+  setFileAside?(platform: Platform, access: MemberAccess, path: string): FileAside;
   /** Shortens the recovery that a start from a copy of the member's files would need. @throws StackError */
   checkpoint?(access: MemberAccess): Promise<void>;
   /**
@@ -87,6 +92,12 @@ export type DataRules<Report = never> = {
   /** Whether a standby takes over while the leader is away, and the leader then returns as a second one; null if unknown. */
   leavesTwoLeaders?(report: Report, snapshot: Snapshot): boolean | null;
 };
+
+/** `loads` names the file that the next start loads, if that is known. `isForced`: it saves even if nothing has changed. */
+export type SaveMemoryOptions = { readonly loads?: string | undefined; readonly isForced?: boolean };
+
+/** `undo` removes the temporary file, and puts the earlier one back. `run` throws StackError. */
+export type FileAside = { readonly undo: SystemUndo; run(): Promise<void> };
 
 /**
  * Stored data that a start would not load. `loss` is worded to follow the member's name, and ends with a remedy.
@@ -136,4 +147,6 @@ export type DataLocation = {
   readonly isReported?: boolean;
   /** When the member writes its data there. The default is `always`. */
   readonly saves?: 'always' | 'periodically' | 'never';
+  /** For a system that often serves as a cache: saving is the user's setting, and not just its default. */
+  readonly isToldToSave?: boolean;
 };

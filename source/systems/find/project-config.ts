@@ -97,7 +97,7 @@ async function findProjectFiles(
 export async function readProjectFileIn(
   folder: string,
   env: NodeJS.ProcessEnv,
-  neededKey: 'project' | 'jobs' = 'project',
+  neededKey: 'project' | 'jobs' | 'snapshots' = 'project',
 ): Promise<ProjectFile | null> {
   const path = projectFileIn(folder);
   if (path === null) return null;
@@ -111,7 +111,10 @@ export async function readProjectFileIn(
     const keyOutsideComment = new RegExp(`^[^#\\n]*\\b${neededKey}["']?\\s*:`, 'm');
     // With a misspelt key, a job that the user has marked `manual` would run.
     if (keyOutsideComment.test(text) || (neededKey === 'jobs' && /^[^#\n]*\bmanual\b/m.test(text))) throw error;
-    if (neededKey === 'jobs' && error instanceof StackError) warnOnce(`the project file is ignored: ${error.message}`);
+    // Likewise, a snapshot would lack the folders that the user has listed.
+    if (neededKey === 'snapshots' && /^[^#\n]*\b(in|ex)clude["']?\s*:/m.test(text)) throw error;
+    if (neededKey !== 'project' && error instanceof StackError)
+      warnOnce(`the project file is ignored: ${error.message}`);
     return fallbackOnStackError(null)(error);
   }
 }

@@ -1,6 +1,5 @@
-import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { fallbackOnStackError } from '../../base/errors.ts';
 import { arrayOrEmpty } from '../../base/fields.ts';
-import { waitUntil } from '../../base/wait.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { OrderStart } from '../contract/actions/start-order.ts';
 import type { DataLocation, DataRules } from '../contract/data-rules.ts';
@@ -11,8 +10,8 @@ import { areSnapshotsOff, askRedisSetup, readRedisSetup } from './data-setup.ts'
 import { redisDiscovery } from './discovery.ts';
 import { runsStartScript } from './included/label.ts';
 import { withRedisSession } from './inspection/client-probe.ts';
+import { isMemorySaved, saveMemory, setFileAside } from './memory.ts';
 import type { RedisCommand } from './probes/client.ts';
-import { openRedisSession } from './probes/session.ts';
 import { findIgnoredSnapshot, findRedisFiles, readRedisShutdown } from './stored-data.ts';
 import type { RedisReport } from './types.ts';
 
@@ -31,11 +30,14 @@ export function findRedisDataDirectory({ args, file }: MemberConfig): string | n
   return isUnknown ? null : '.';
 }
 
+/** What a server without a `save` setting reports (redis src/server.c, initServerConfig). */
+const defaultSavePoints = '3600 1 300 100 60 10000';
+
 function toLocation(directory: string | null, appendOnly: string | null, save: string | null): DataLocation {
   const directories = directory === null ? null : [directory];
-  if (appendOnly === 'yes') return { directories };
-
-  return { directories, saves: areSnapshotsOff(save) ? 'never' : 'periodically' };
+  if (appendOnly === 'yes') return { directories, isToldToSave: true };
+  if (areSnapshotsOff(save)) return { directories, saves: 'never' };
+  return { directories, saves: 'periodically', isToldToSave: save !== null && save !== defaultSavePoints };
 }
 
 /**
@@ -67,25 +69,6 @@ async function isEmpty(access: MemberAccess): Promise<boolean> {
 
 /** The working directory of the included stack's nodes (compose/Dockerfile). */
 const includedDirectory = '/data';
-
-/** Long enough to write tens of gigabytes. */
-const saveTimeoutMs = 600_000;
-
-/** An append-only file has every write before its reply is sent (redis src/server.c, beforeSleep). */
-async function saveMemory(access: MemberAccess): Promise<void> {
-  const session = openRedisSession(access, saveTimeoutMs);
-  async function trySaving(): Promise<boolean> {
-    const [info] = await withRedisSession(access, (quick) => quick.send(['info', 'persistence']));
-    const has = (line: string): boolean => String(info).split(/\r?\n/).includes(line);
-    if (has('aof_enabled:1') || has('rdb_changes_since_last_save:0')) return true;
-    // SAVE is refused while a BGSAVE runs (redis.io, "SAVE").
-    if (has('rdb_bgsave_in_progress:1')) return false;
-    await session.send(['save']);
-    return true;
-  }
-  const isSaved = await waitUntil(trySaving, { intervalMs: 100, timeoutMs: saveTimeoutMs }).finally(session.close);
-  if (!isSaved) throw new StackError('timeout.condition', 'its background save does not end');
-}
 
 /** The included stack's nodes compare their data themselves. */
 const orderStart: OrderStart = async (members, leader) => {
@@ -124,6 +107,8 @@ export const redisDataRules: DataRules<RedisReport> = {
   loadStartOrder: async () => orderStart,
   isEmpty,
   saveMemory,
+  isMemorySaved,
+  setFileAside,
   ask: askServer,
   // A Redis Cluster node has its identity in a file, and cannot rejoin without it (redis.io, "Cluster specification").
   // Only the report of a Redis Cluster has `masters`.

@@ -129,6 +129,7 @@ export const redis: System<Redis> = {
   undo: {
     settle: async () => (await import('./actions/switchover-cleanup.ts')).undoRedisSwitchover,
     hang: async () => (await loadHang()).undoHang,
+    'put-back-file': async () => (await import('./memory.ts')).putFileBack,
   },
   failoverWait: findSentinelWait,
   drills: async () => (await import('./drills/drills.ts')).redisDrills,

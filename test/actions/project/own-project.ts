@@ -94,7 +94,7 @@ export function createProject(
 /** They outlive their project, and a start may have saved one. */
 export async function removeSnapshots(project: string): Promise<void> {
   const name = storeVolumeOf(project);
-  await execa('docker', ['rm', '--force', name], { reject: false });
+  await execa('docker', ['rm', '--force', name, `${name}-keeper`], { reject: false });
   await execa('docker', ['volume', 'rm', '--force', name]);
 }
 

@@ -14,6 +14,7 @@ import { database, sql } from '../project/shop.ts';
 import {
   allOf,
   cache,
+  folderOf,
   listSnapshots,
   readState,
   startProject,
@@ -163,9 +164,6 @@ async function killWhen(project: OwnProject, line: string, isDue: () => Promise<
   for (const pid of processTree(child.pid ?? 0)) process.kill(pid, 'SIGKILL');
   await execa('docker', ['kill', storeOf(project)], { reject: false });
 }
-
-const folderOf = async (volume: string): Promise<string> =>
-  (await execa('docker', ['volume', 'inspect', '--format', '{{.Mountpoint}}', volume])).stdout;
 
 test.for([
   ['heal', 'two'],

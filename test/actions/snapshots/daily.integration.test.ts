@@ -9,7 +9,7 @@ test('a restore brings back PostgreSQL, Redis and the uploads, and can be undone
   const project = await startShop();
   await execa('git', ['init', '--quiet', '--initial-branch', 'feature/cart'], { cwd: project.folder });
   const saved = await succeed(project, 'snapshot save');
-  expect(saved).toMatch(/Leaves out\s+\S+\/source\s+\(a\s+host\s+folder/);
+  expect(saved).toMatch(/Leaves out\s+\S+\/source\s+\(on the host/);
   const [first] = await listSnapshots(project);
   expect(first).toMatchObject({ name: expect.stringMatching(/^feature-cart-\d{8}-\d{6}$/), branch: 'feature/cart' });
   expect(first?.sources).toContainEqual({ volume: `${project.name}_uploads` });

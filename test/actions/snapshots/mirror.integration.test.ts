@@ -47,7 +47,8 @@ function createShell(PATH: string): VolumeShell {
     } = await execa('sh', { ...options, encoding: 'latin1', stripFinalNewline: false });
     return { exitCode, output: stdout, errors: stderr };
   }
-  return { run, close: async () => {} };
+  const unused = () => Promise.reject(new Error('these tests have no container'));
+  return { run, fetch: unused, send: unused, close: async () => {} };
 }
 
 function createFolders() {

@@ -1,4 +1,5 @@
 /** A project with PostgreSQL, a Redis that saves only snapshots, and uploaded files. */
+import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { createProject, type OwnProject, server } from '../project/own-project.ts';
@@ -6,16 +7,41 @@ import { database, sql } from '../project/shop.ts';
 
 export const storeOf = ({ name }: { readonly name: string }): string => `paws-top-snapshots-${name}`;
 
-export async function startProject(services: object, volumes: readonly string[] = []): Promise<OwnProject> {
+export async function startProject(
+  services: object,
+  volumes: readonly string[] = [],
+  files: object = {},
+): Promise<OwnProject> {
   const project = createProject({
     'compose.yaml': { services, volumes: Object.fromEntries(volumes.map((name) => [name, null])) },
+    ...files,
   });
   onTestFinished(project.remove, 120_000);
   await project.compose('up --detach --wait');
   return project;
 }
 
-export const cache = async () => ({ image: await resolveImage('redis:7.4'), command: '--protected-mode no' });
+/** Like today's official image, it has no volume. */
+export const cache = async (options = '') => ({
+  image: await resolveImage('redis:8.12'),
+  command: `--protected-mode no ${options}`,
+  healthcheck: { test: 'redis-cli ping | grep -q PONG', interval: '200ms', retries: 300 },
+});
+
+export const redis = (project: OwnProject, line: string): Promise<string> =>
+  project.exec('cache', 'redis-cli', ...line.split(' '));
+
+export const folderOf = async (volume: string): Promise<string> =>
+  (await execa('docker', ['volume', 'inspect', '--format', '{{.Mountpoint}}', volume])).stdout;
+
+/** Starts a container outside the project. */
+export async function runStranger(name: string, mount: string, ...argv: string[]): Promise<void> {
+  onTestFinished(async () => void (await execa('docker', ['rm', '--force', name], { reject: false })));
+  await execa('docker', ['run', '--detach', '--init', '--name', name, '--volume', mount, server.image, ...argv]);
+}
+
+/** Returns the arguments of the command that the output names for going back. */
+export const findUndo = (output: string): string => `${/paws-top (snapshot restore \S+)/.exec(output)?.[1]} --yes`;
 
 export async function startShop(changes: object = {}): Promise<OwnProject> {
   const web = {
@@ -61,5 +87,5 @@ export const listSnapshots = async (project: OwnProject): Promise<readonly Liste
 export async function succeed(project: Pick<OwnProject, 'paws'>, line: string): Promise<string> {
   const { code, stdout, stderr } = await project.paws(line);
   if (code !== 0) throw new Error(`paws-top ${line} exited with ${code}:\n${stderr}`);
-  return `${stderr}${stdout}`;
+  return `${stderr}${stdout}`.replace(/\n {2,}/g, ' ');
 }

@@ -2,10 +2,14 @@
  * Stand-ins for public images: thin layers on the included stack's images, with the user, entrypoint, variables, volumes
  * and ports of the original's Dockerfile. The servers in them are the included stack's versions.
  */
+import { cp, mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { docker } from '../../helpers/stack.ts';
 
+// An image cannot drop its parent's VOLUME, so those that need to copy its files instead.
 const postgres = (version: number, data: string, volume = data) => `FROM paws-top/patroni
 USER root
 COPY postgres /usr/local/bin/docker-entrypoint.sh
@@ -24,6 +28,27 @@ COPY redis /usr/local/bin/docker-entrypoint.sh
 EXPOSE 6379
 ENTRYPOINT ["docker-entrypoint.sh"]
 CMD ["redis-server"]`;
+
+const redisWithoutVolume = (steps: string) => `${redis.replace('FROM paws-top/redis', '$& AS files')}
+${steps}
+FROM scratch
+COPY --from=files / /
+WORKDIR /data
+EXPOSE 6379
+ENTRYPOINT ["docker-entrypoint.sh"]`;
+const redis8 = (version: string) => `${redisWithoutVolume('COPY module.so /usr/local/lib/redis/modules/')}
+ENV REDIS_VERSION=${version}
+CMD ["redis-server"]`;
+
+/** Oracle Linux's slim image has no diffutils. The server only keeps a file open. */
+const mysql = (version: string) => `FROM paws-top/base:trixie
+RUN rm /usr/bin/cmp /usr/bin/diff
+COPY mysqld /usr/local/bin/
+COPY pass-through /usr/local/bin/docker-entrypoint.sh
+ENV MYSQL_MAJOR=${version} MYSQL_VERSION=${version}.13-1.el9
+VOLUME /var/lib/mysql
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["mysqld"]`;
 
 const bitnami = (base: string, name: string, port: number, volume: string) => `FROM ${base}
 USER root
@@ -71,10 +96,14 @@ WORKDIR /home/postgres
 EXPOSE 5432 8008 8080
 CMD ["/bin/sh", "/launch.sh", "init"]`,
   'redis:7.4': redis,
-  'valkey/valkey:8': `${redis}
-RUN ln -s /usr/bin/redis-server /usr/local/bin/valkey-server && ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli
+  'redis:8.12': redis8('8.12.0'),
+  'valkey/valkey:8': `${redisWithoutVolume(
+    'RUN ln -s /usr/bin/redis-server /usr/local/bin/valkey-server && ln -s /usr/bin/redis-cli /usr/local/bin/valkey-cli',
+  )}
 ENV VALKEY_VERSION=8
 CMD ["valkey-server"]`,
+  'mysql:8.0': mysql('8.0'),
+  'mysql:8.4': mysql('8.4'),
   'redis/redis-stack-server:7.4.0-v3': `FROM paws-top/redis
 USER root
 RUN rm -rf /etc/redis
@@ -119,7 +148,14 @@ export async function resolveImage(name: PublicImage): Promise<string> {
   const hasRegistry = tags.includes('debian:trixie-slim');
   if (hasRegistry && !(await execa('docker', ['pull', '--quiet', name], { reject: false })).failed) return name;
 
-  const context = join(import.meta.dirname, 'scripts');
-  await execa('docker', ['build', '--quiet', '--tag', standIn, '--file', '-', context], { input: dockerfiles[name] });
+  await using context = await mkdtempDisposable(join(tmpdir(), 'paws-top-stand-in-'));
+  await cp(join(import.meta.dirname, 'scripts'), context.path, { recursive: true });
+  if (dockerfiles[name].includes('module.so')) {
+    await ensureDebianPackages('gcc');
+    await execa('gcc', ['-shared', '-fPIC', '-nostdlib', '-o', 'module.so', 'module.c'], { cwd: context.path });
+  }
+  await execa('docker', ['build', '--quiet', '--tag', standIn, '--file', '-', context.path], {
+    input: dockerfiles[name],
+  });
   return standIn;
 }

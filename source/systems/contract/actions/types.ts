@@ -102,6 +102,8 @@ export type ActionRunContext = ActionContext & {
   readonly choice: string;
   /** Whether the user has accepted a danger. By default, none is. */
   readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
+  /** The containers whose data must be saved as a snapshot before they are removed, as the guard has promised. */
+  readonly savedFirst?: readonly string[] | undefined;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly log: (text: string) => void;
   /** Shows a line of a program's output, such as a build's. Only the last few stay, and none reaches the timeline. */
@@ -126,6 +128,8 @@ export type Action = {
   readonly prompt: ActionPrompt | null;
   /** The action is not offered on a platform without this capability. */
   readonly needs?: UserCapability;
+  /** It replaces its system's data, so a snapshot of that is saved first. */
+  readonly overwritesData?: boolean;
   /** It treats all clusters alike, so none needs to be selected. */
   readonly ignoresClusters?: true;
   /** For a profile action, the services of the profile. */

@@ -171,6 +171,7 @@ export const createRestoreAction = (
   scope: 'cluster',
   system: system.name,
   danger: 'destroys',
+  overwritesData: !settings.isVerifyOnly,
   acceptsMultiple: false,
   prompt: {
     label: 'File',
