@@ -92,12 +92,15 @@ async function selectNewer(
   const unknown = candidates.filter(isUnknownThen);
   const isLabelled = (source: Source): boolean => 'volume' in source && source.volume.project === dependencies.project;
   const owned = unknown.some(isLabelled) ? await listOwnedVolumes(dependencies) : [];
-  return unknown.filter((source) => {
+  const newer = unknown.filter((source) => {
     if (!('volume' in source)) return 'container' in source;
     const { name, options } = source.volume;
     if (earlierVolumes.includes(name) || options.device !== undefined) return false;
     return isAnonymousVolume(name) || (isLabelled(source) && owned.includes(name));
   });
+  // A server that keeps a part of its data needs the rest too.
+  const keeping = candidates.filter((source) => !newer.includes(source)).flatMap(({ server }) => server?.service ?? []);
+  return newer.filter(({ services }) => !services.some((service) => keeping.includes(service)));
 }
 
 /** Only a running server names all its folders, so the snapshot may know more of them than the survey. */
