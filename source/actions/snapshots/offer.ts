@@ -30,13 +30,20 @@ async function addOffer({ danger }: Action, context: ActionContext, preview: Act
   return { ...preview, choices };
 }
 
+async function explainFailure(error: unknown): Promise<never> {
+  if (!(error instanceof StackError) || error.code === 'precondition.busy') throw error;
+  const { nameSetting } = await import('./settings.ts');
+  const advice = `to go on without a snapshot, list the server under ${nameSetting('exclude')}`;
+  throw new StackError(error.code, `nothing was changed: ${error.message}; ${advice}`, { cause: error.cause });
+}
+
 /** Plans the snapshot that undoes an action, or returns why there can be none. */
 async function planUndo({ system }: Action, { dependencies }: ActionContext): Promise<ImportUndo | string> {
   if (system === null || dependencies.platform.openVolumes === undefined) return 'snapshots need a single engine';
   const { planBeforeImport } = await import('./automatic.ts');
   return planBeforeImport(dependencies, system).catch((error: unknown) => {
     // An engine that has failed once has not shown that no snapshot can be saved.
-    if (!(error instanceof StackError) || !['precondition', 'usage'].includes(error.kind)) throw error;
+    if (!(error instanceof StackError) || !['precondition', 'usage'].includes(error.kind)) return explainFailure(error);
     return error.message.replaceAll('\n', '; ');
   });
 }
@@ -57,7 +64,11 @@ export function saveSnapshotFirst(action: Action): Action {
     async run(context) {
       const undo = plans.get(context.targets) ?? (await planUndo(action, context));
       if (typeof undo === 'string' || context.choice === cancelChoice.id) return action.run(context);
-      const hint = `to undo this: ${await undo.save(context)}`;
+      const command = await undo.save(context).catch((error: unknown) => {
+        context.signal.throwIfAborted();
+        return explainFailure(error);
+      });
+      const hint = `to undo this: ${command}`;
       context.log(`saved a snapshot; ${hint}`);
       return `${await action.run(context)}\n${hint}`;
     },

@@ -1,7 +1,6 @@
 /** Finds which of a project's services are servers, and where each keeps its data. The guard's answer counts first. */
 import { StackError } from '../../base/errors.ts';
 import { findDataDirectory, needsOwnDirectory, readDataSetup } from '../../guard/directories.ts';
-import { describeFailedRead } from '../../guard/failed-reads.ts';
 import { findSystem } from '../../guard/start-order.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { MemberAccess } from '../../model/access.ts';
@@ -27,21 +26,28 @@ export type Servers = {
   readonly access: readonly MemberAccess[];
 };
 
+/** Where the guard has looked in vain, an uncertain setting may name an empty folder instead of the one with the data. */
+async function listDeclaredDirectories({ startup, read, details }: Service, wasSought: boolean): Promise<string[]> {
+  const setup = await readDataSetup(startup, read);
+  const directory = setup?.directory ?? findDataDirectory(startup);
+  const isDoubtful = wasSought && !setup?.isCertain && details?.container.state !== 'created';
+  return directory === null || isDoubtful ? [] : [directory];
+}
+
 async function describeServer(
   dependencies: ActionDependencies,
   service: Service,
   container: ContainerData | undefined,
 ): Promise<Server | null> {
-  const { name, startup, read } = service;
+  const { name, startup } = service;
   const members = Object.values(container?.data ?? {});
   if (members.length === 0 && !needsOwnDirectory(startup)) return null;
 
-  const declared = async () => (await readDataSetup(startup, read))?.directory ?? findDataDirectory(startup) ?? [];
   const located = members.flatMap(({ places = [] }) => places.map(({ directory }) => directory));
   const { product, version } = readRelease(service, dependencies.stackState());
   return {
     identity: { service: name, product, versions: version === undefined ? [] : [version] },
-    directories: members.length > 0 ? located : [await declared()].flat(),
+    directories: located.length > 0 ? located : await listDeclaredDirectories(service, members.length > 0),
     data: members[0],
   };
 }
@@ -68,7 +74,7 @@ export async function readServers(
   for (const service of lasting) {
     const data = storage[service.details?.container.name ?? ''];
     if (data?.failedRead !== undefined)
-      throw new StackError('precondition.action-refused', describeFailedRead(data.name, data.failedRead).text);
+      throw new StackError('rejected', `cannot find the data of ${data.name}: ${data.failedRead}; try again`);
     const server = await describeServer(dependencies, service, data);
     if (server !== null) servers.set(service.name, server);
   }

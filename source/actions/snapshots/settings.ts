@@ -65,12 +65,16 @@ async function toSource(
 /** @throws StackError `usage` */
 export async function readSettings(dependencies: ActionDependencies, project: ProjectServices): Promise<Settings> {
   const folder = project.origin?.folder ?? process.cwd();
-  const read = (path: string) => readProjectFileIn(path, dependencies.env, 'snapshots');
-  const { include = [], exclude = [] } = (await read(folder))?.snapshots ?? {};
-  return {
-    included: await Promise.all(include.map((entry) => toSource(dependencies, project, { folder, entry }))),
-    excluded: exclude.map((name) => ({ name, path: resolve(folder, name) })),
-  };
+  const { include = [], exclude = [] } = (await readProjectFileIn(folder, dependencies.env, 'snapshots'))?.snapshots ?? {};
+  const included = await Promise.all(include.map((entry) => toSource(dependencies, project, { folder, entry })));
+  const excluded = exclude.map((name) => ({ name, path: resolve(folder, name) }));
+  // A name without a slash may be a service's.
+  const inner = excluded.find(
+    ({ name, path }) => name.includes('/') && included.some((source) => isWithinFolder(path, source.name)),
+  );
+  if (inner === undefined) return { included, excluded };
+  const problem = `${nameSetting('exclude')} has "${inner.name}", but an included folder is saved whole`;
+  throw new StackError('usage.invalid-value', sanitizeLine(`${problem}; include only its other parts`));
 }
 
 /** Returns the entries of `exclude` that name one of these services, volumes or host paths. */

@@ -258,8 +258,12 @@ function judgeUnmountedData(
   const remedy = `give ${name} a volume, ${toExclude(name)}`;
   const refuse = (why: string): Use[] => [leave({ name: nameServerData(name), why, service: name, remedy })];
   const source = { services: [name], server: identity, container: details.container.name };
-  if (directories.length === 0)
-    return [...mounts.values()].some(({ type }) => type !== 'tmpfs') ? [] : refuse('in an unknown directory');
+  if (directories.length === 0) {
+    const mayBeKept = ([path, { type }]: readonly [string, { readonly type: string }]): boolean =>
+      type === 'volume' || (type === 'bind' && isCustomaryDataPath(path));
+    const hasRun = details.container.state !== 'created';
+    return hasRun && ![...mounts].some(mayBeKept) ? refuse('in an unknown directory') : [];
+  }
 
   const all = listMounts(details);
   const findMount = (directory: string) =>

@@ -22,7 +22,9 @@ async function findEmptyCopy({ platform }: Store, { name, details }: Service, se
   const hasFiles = copied.some(([source, { entries }]) => isMemory(source) || entries.values().some(isFile));
   if (details === null || hasFiles) return null;
   const { id, state } = details.container;
-  const mayHaveNone = state !== 'running' || server.data?.isSavedPeriodically || server.data?.isCache;
+  const { data } = server;
+  // A member that has not named its directory may still be waiting for its data.
+  const mayHaveNone = state !== 'running' || (data && (!data.isReported || data.isSavedPeriodically || data.isCache));
   const isEmpty = async () =>
     directory === undefined || (await platform.isFolderEmpty?.(id, directory).catch(fallbackOnStackError(false)));
   if (mayHaveNone && (await isEmpty())) return null;

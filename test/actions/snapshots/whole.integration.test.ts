@@ -90,6 +90,15 @@ test('the file from which such a Redis is seeded stays as it is', { timeout }, a
   expect(await redis(project, 'get k')).toBe('seed');
 });
 
+test("the runner of a failed pre_start hook keeps no volume out", { timeout }, async () => {
+  const project = await startProject({ web: { ...server, volumes: ['files:/files'] } }, ['files']);
+  const labels = [`project=${project.name}`, 'service=web', 'hook=pre_start'].map((label) => `--label=com.docker.compose.${label}`);
+  await execa('docker', ['create', ...labels, '--volume', `${project.name}_files:/files`, server.image, 'false']);
+  await succeed(project, 'snapshot save a');
+  expect(await listSnapshots(project)).toMatchObject([{ sources: [{ volume: `${project.name}_files` }] }]);
+  await succeed(project, 'snapshot restore a --yes');
+});
+
 test('a paused Redis is refused, because it cannot save its memory', { timeout }, async () => {
   const project = await startProject({ cache: await cache() });
   await redis(project, 'set k v');
