@@ -5,6 +5,8 @@ export type VolumeDefinition = {
   readonly name: string;
   /** The Compose project that has created it. */
   readonly project?: string | undefined;
+  /** Its name in that project's files. */
+  readonly declaredName?: string | undefined;
   readonly driver: string;
   readonly options: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;

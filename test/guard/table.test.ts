@@ -254,8 +254,10 @@ describe('actions', async () => {
     const starting = ['container.start', 'container.unpause'];
     // It touches no container, but empties unlogged tables.
     const moving = 'patroni.switchover';
+    // Its plan asks the guard (actions/snapshots/whole.integration.test.ts).
+    const restoring = 'stack.snapshots';
     expect(guarded.sort()).toEqual(
-      [moving, ...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
+      [moving, restoring, ...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
     );
 
     // These replace or end what the user names, by their purpose.

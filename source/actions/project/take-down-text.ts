@@ -14,6 +14,8 @@ export const listNames = (containers: readonly ContainerSummary[]): readonly str
 
 export const formatNames = (containers: readonly ContainerSummary[]): string => formatFullList(listNames(containers));
 
+const isFromRun = ({ origin }: ContainerSummary): boolean => origin.isOneOff === true && !origin.isHookRunner;
+
 export function describeContainers(
   containers: readonly ContainerSummary[],
   orphans: readonly ContainerDetails[],
@@ -21,7 +23,7 @@ export function describeContainers(
   const effects = splitForSentences(listNames(containers)).map(
     (names) => `Stops and removes ${plural(names.length, 'container')}: ${formatFullList(names)}.`,
   );
-  const oneOffs = containers.filter(({ origin }) => origin.isOneOff);
+  const oneOffs = containers.filter(isFromRun);
   if (oneOffs.length > 0) effects.push(`That includes ${formatNames(oneOffs)}, which docker compose run has started.`);
   if (orphans.length > 0) effects.push(`That includes ${formatNames(orphans)}, which the files no longer define.`);
   return effects;
@@ -38,7 +40,7 @@ export function tabulateContainers(
     return {
       service: sanitizeLine(displayName(details.container)),
       action: 'stop, remove',
-      reason: details.origin.isOneOff ? 'started by docker compose run' : reason,
+      reason: isFromRun(details) ? 'started by docker compose run' : reason,
     };
   });
   rows.sort((a, b) => a.service.localeCompare(b.service));

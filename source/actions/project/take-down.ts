@@ -214,6 +214,8 @@ async function readSubject(
   const launch = await readIfUsable(read, query);
   const isStranger = ({ container, origin }: ContainerSummary): boolean =>
     launch !== null &&
+    // The runner of a hook names no folder.
+    !origin.isHookRunner &&
     !isSamePath(origin.folder, launch.project.folder) &&
     !launch.project.file.services.some(({ name }) => name === container.service);
   const ownsLabel = ownsAllLabelled(stack, launch?.project);

@@ -3,6 +3,7 @@ import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { cancelChoice } from '../../systems/contract/actions/preview.ts';
 import type { Action, ActionChoice, ActionContext, ActionPreview } from '../../systems/contract/actions/types.ts';
 import type { ImportUndo } from './automatic.ts';
+import { finishBoth } from './finish-both.ts';
 
 const suffix = '+after-snapshot';
 
@@ -55,7 +56,7 @@ export function saveSnapshotFirst(action: Action): Action {
   return {
     ...action,
     async preview(context) {
-      const [preview, undo] = await Promise.all([action.preview(context), planUndo(action, context)]);
+      const [preview, undo] = await finishBoth([action.preview(context), planUndo(action, context)]);
       if (preview.refused !== null) return preview;
       plans.set(context.targets, undo);
       const effects = typeof undo === 'string' ? [`This cannot be undone: ${undo}.`] : undo.effects;

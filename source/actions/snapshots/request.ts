@@ -4,6 +4,7 @@ import { formatBytes, plural } from '../../base/format.ts';
 import type { Danger } from '../../model/guard.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { createOutdatedError } from '../project/execute.ts';
+import { finishBoth } from './finish-both.ts';
 import { haveLiveContainersChanged, type SnapshotContext } from './halt.ts';
 import { listSnapshots, readFromStore } from './list.ts';
 import { assertValidName } from './names.ts';
@@ -55,7 +56,7 @@ const runIfCurrent = <T>(
   });
 
 const planSaving: Planner = async (dependencies, project, { name, signal }) => {
-  const [plan, snapshots] = await Promise.all([
+  const [plan, snapshots] = await finishBoth([
     surveyProject(dependencies, project).then((survey) => planSave(dependencies, survey)),
     // A default name is always free, so the list need not be read.
     name === undefined ? null : readFromStore(dependencies, project, signal, async (store) => store.snapshots),
@@ -81,7 +82,7 @@ const findRequested = (
 ): SavedSnapshot => findSnapshot(snapshots, { verb, name, project: dependencies.project }, { origin, savedIn });
 
 const planRestoring: Planner = async (dependencies, project, request) => {
-  const [survey, stored] = await Promise.all([
+  const [survey, stored] = await finishBoth([
     surveyProject(dependencies, project),
     readFromStore(dependencies, project, request.signal, async ({ shell, snapshots }) => {
       const snapshot = findRequested(dependencies, project, request, snapshots);

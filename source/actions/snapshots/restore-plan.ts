@@ -13,7 +13,7 @@ import { describeStop, isEmptiedBy, say } from './save-plan.ts';
 import { listOwnedVolumes, type Service } from './services.ts';
 import { planStop, type StopPlan } from './stop.ts';
 import { isMemory, type SavedSnapshot, type Source } from './store.ts';
-import { isExcluded, namePlace, nameServerData, type Survey } from './survey.ts';
+import { isExcluded, namePlace, nameServerData, type Survey, toOmission } from './survey.ts';
 import { type Formats, findMisfit } from './versions.ts';
 
 /** These snapshots have only the data that a start would overwrite. After a restore, the user must choose how to start. */
@@ -144,7 +144,7 @@ export async function planRestore(
   const emptied = await selectNewer(dependencies, snapshot, others);
   const pairs = [...replaced, ...emptied.map((source) => ({ source, saved: null }))];
   const kept = others.filter((source) => !emptied.includes(source));
-  const omitted = [...survey.omitted, ...kept.map(({ name }) => ({ name, why: 'not in the snapshot' }))];
+  const omitted = [...survey.omitted, ...kept.map((source) => toOmission(source, 'not in the snapshot'))];
   const present = planCopy({ ...survey, sources: pairs.map(({ source }) => source), omitted });
   const stop = await planStop(dependencies, present.containers, (container) => isInUndo(present, survey, container));
   if (stop.obstacle !== null) refuse(snapshot, stop.obstacle);

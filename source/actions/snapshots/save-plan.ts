@@ -86,7 +86,10 @@ const describeOmitted = (omitted: readonly Omission[]): readonly string[] =>
 
 /** Says what a stop does besides, and what keeps running. */
 export function describeStop({ containers, own, omitted }: SavePlan, { stopped, answer }: StopPlan): readonly string[] {
-  const emptied = omitted.filter((omission) => isEmptiedBy(stopped, omission));
+  // The guard names the loss of a server's data.
+  const emptied = omitted.filter(
+    (omission) => isEmptiedBy(stopped, omission) && omission.name !== nameServerData(omission.service ?? ''),
+  );
   const spared = containers.filter((container) => !stopped.includes(container));
   return [
     ...say(emptied, (list) => `The stop empties ${list} (in memory).`),

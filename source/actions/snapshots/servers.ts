@@ -35,7 +35,6 @@ async function listDeclaredDirectories({ startup, read, details }: Service, wasS
 }
 
 async function describeServer(
-  dependencies: ActionDependencies,
   service: Service,
   container: ContainerData | undefined,
 ): Promise<Server | null> {
@@ -44,7 +43,7 @@ async function describeServer(
   if (members.length === 0 && !needsOwnDirectory(startup)) return null;
 
   const located = members.flatMap(({ places = [] }) => places.map(({ directory }) => directory));
-  const { product, version } = readRelease(service, dependencies.stackState());
+  const { product, version } = readRelease(service);
   return {
     identity: { service: name, product, versions: version === undefined ? [] : [version] },
     directories: located.length > 0 ? located : await listDeclaredDirectories(service, members.length > 0),
@@ -75,7 +74,7 @@ export async function readServers(
     const data = storage[service.details?.container.name ?? ''];
     if (data?.failedRead !== undefined)
       throw new StackError('rejected', `cannot find the data of ${data.name}: ${data.failedRead}; try again`);
-    const server = await describeServer(dependencies, service, data);
+    const server = await describeServer(service, data);
     if (server !== null) servers.set(service.name, server);
   }
   return { servers, access };

@@ -65,7 +65,8 @@ async function toSource(
 /** @throws StackError `usage` */
 export async function readSettings(dependencies: ActionDependencies, project: ProjectServices): Promise<Settings> {
   const folder = project.origin?.folder ?? process.cwd();
-  const { include = [], exclude = [] } = (await readProjectFileIn(folder, dependencies.env, 'snapshots'))?.snapshots ?? {};
+  const { include = [], exclude = [] } =
+    (await readProjectFileIn(folder, dependencies.env, 'snapshots'))?.snapshots ?? {};
   const included = await Promise.all(include.map((entry) => toSource(dependencies, project, { folder, entry })));
   const excluded = exclude.map((name) => ({ name, path: resolve(folder, name) }));
   // A name without a slash may be a service's.

@@ -13,7 +13,7 @@ import type { ActionDependencies } from '../../systems/contract/actions/types.ts
 import { readServers, type Server, type Servers } from './servers.ts';
 import { isLive, type ProjectServices, readServices, type Service } from './services.ts';
 import { findExclusions, nameSetting, readSettings, type Settings } from './settings.ts';
-import { openVolumes, type Source } from './store.ts';
+import { isMemory, openVolumes, type Source } from './store.ts';
 
 /** What a snapshot leaves out. `why` is shown in parentheses. */
 export type Omission = {
@@ -55,10 +55,7 @@ type Engine = {
 /** What one mount means for a snapshot. `names` are those by which the project file can exclude it. */
 type Use = { readonly names: readonly string[] } & ({ readonly taken: Source } | { readonly left: Omission });
 
-const volumeNames = ({ name, labels }: VolumeDefinition): readonly string[] => [
-  name,
-  labels['com.docker.compose.volume'] ?? name,
-];
+const volumeNames = ({ name, declaredName = name }: VolumeDefinition): readonly string[] => [name, declaredName];
 
 function take(source: Source): Use {
   const own = 'volume' in source ? volumeNames(source.volume) : [];
@@ -68,6 +65,13 @@ function take(source: Source): Use {
 const leave = (left: Omission, ...more: readonly string[]): Use => ({
   left,
   names: [left.name, ...more, ...(left.service === undefined ? [] : [left.service])],
+});
+
+export const toOmission = (source: Source, why: string): Omission => ({
+  name: source.name,
+  why,
+  service: source.services[0],
+  ...(isMemory(source) && { isInMemory: true }),
 });
 
 /** @throws StackError */
@@ -122,7 +126,7 @@ function applySettings(
     if ('left' in use) {
       const { name, service, isInMemory } = use.left;
       left.push(isListed ? { name, service, why: excludedReason, ...(isInMemory && { isInMemory }) } : use.left);
-    } else if (isListed) left.push({ name: use.taken.name, service: use.taken.services[0], why: excludedReason });
+    } else if (isListed) left.push(toOmission(use.taken, excludedReason));
     else taken.push(use.taken);
   }
 
@@ -274,7 +278,8 @@ function judgeUnmountedData(
     return mount?.type === 'tmpfs' || isWithinFolder(directory, '/dev/shm') || (!!volume && isInMemory(volume));
   };
   // No files can be put there before the server starts.
-  if (directories.some(isVolatile)) return isLive(details) ? refuse('in a tmpfs') : [];
+  const volatile = { name: nameServerData(name), why: 'in a tmpfs', service: name, remedy, isInMemory: true } as const;
+  if (directories.some(isVolatile)) return isLive(details) ? [leave(volatile)] : [];
   if (data?.isCache) {
     const path = posix.join(directories[0] ?? '', data.nextFile?.name ?? 'dump.rdb');
     return isLive(details) ? [take({ ...source, name: `the keys of ${name}`, path, isMemory: true })] : [];

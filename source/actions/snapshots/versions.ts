@@ -1,5 +1,4 @@
 /** Decides whether a server can open the files of a snapshot. */
-import type { StackState } from '../../model/view.ts';
 import type { VolumeShell } from '../../platform/volumes.ts';
 import type { Service } from './services.ts';
 import { folderOf, keyOf, type SavedSnapshot, type ServerIdentity } from './store.ts';
@@ -12,7 +11,7 @@ const versionVariable = /^(PG|REDIS|VALKEY|MYSQL|MARIADB|MONGO|RABBITMQ)_(MAJOR|
 const imageName =
   /(?:^|\/)(postgres|redis|valkey|mysql|mariadb|mongo|rabbitmq|etcd|\w+search)(?:ql)?(?::v?(\d+(?:\.\d+)*)|$|[:@])/;
 
-export function readRelease({ image, startup, details }: Service, state: StackState | null): Release {
+export function readRelease({ image, startup }: Service): Release {
   const env = image?.env ?? {};
   const variable = Object.keys(env).find((name) => versionVariable.test(name));
   const [, named, tag] = imageName.exec(startup.container.image) ?? [];
@@ -20,11 +19,7 @@ export function readRelease({ image, startup, details }: Service, state: StackSt
   // MariaDB's has Debian's epoch, as in `1:11.4.2+maria`.
   const declared =
     /^(?:\d+:)?(\d+(?:\.\d+)*)/.exec(env[variable ?? ''] ?? '') ?? /\/postgresql\/(\d+)\//.exec(env.PATH ?? '');
-  const version = declared?.[1] ?? tag;
-  // The images of Redis 8.0 to 8.4 set no variable.
-  const polled = state?.snapshot.redis?.find(({ container }) => container === details?.container.name);
-  const reported = product === 'redis' && !version?.includes('.') ? polled?.reading.value?.version : undefined;
-  return { product, version: reported ?? version };
+  return { product, version: declared?.[1] ?? tag };
 }
 
 /** What the files of one source say about their format: PostgreSQL's major versions, and the versions of RDB files. */

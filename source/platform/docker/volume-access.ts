@@ -63,6 +63,7 @@ export const createVolumeAccess = (docker: Docker): VolumeAccess => ({
     const volumes = ((response as { Volumes?: readonly VolumeResponse[] | null }).Volumes ?? []).map((volume) => ({
       name: volume.Name,
       project: volume.Labels?.['com.docker.compose.project'],
+      declaredName: volume.Labels?.['com.docker.compose.volume'],
       driver: volume.Driver,
       options: volume.Options ?? {},
       labels: volume.Labels ?? {},

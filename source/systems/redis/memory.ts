@@ -14,35 +14,39 @@ import { openRedisSession } from './probes/session.ts';
 /** Long enough to write tens of gigabytes. */
 const saveTimeoutMs = 600_000;
 
-async function readPersistence(access: MemberAccess): Promise<(line: string) => boolean> {
+async function readPersistence(access: MemberAccess): Promise<readonly string[]> {
   const [info] = await withRedisSession(access, (session) => session.send(['info', 'persistence']));
-  const lines = String(info).split(/\r?\n/);
-  return (line) => lines.includes(line);
+  return String(info).split(/\r?\n/);
 }
 
 const unchangedLine = 'rdb_changes_since_last_save:0';
 
 export const isMemorySaved = async (access: MemberAccess): Promise<boolean> =>
-  (await readPersistence(access))(unchangedLine);
+  (await readPersistence(access)).includes(unchangedLine);
+
+/** Decides from the lines of INFO what must happen until the files have every write. @throws StackError if they cannot */
+export function findNextStep(lines: readonly string[], options: SaveMemoryOptions): 'none' | 'wait' | 'save' {
+  // Only an append-only file is in a folder of its own.
+  const { loads = '/', isForced = false } = options;
+  const has = (line: string): boolean => lines.includes(line);
+  // A server that is loading has nothing that its files lack.
+  if (has('loading:1')) return isForced ? 'wait' : 'none';
+  if (has('aof_enabled:1') && loads.includes('/')) {
+    if (has('aof_last_write_status:err')) throw new StackError('rejected', 'it cannot write its append-only file');
+    // With `everysec`, acknowledged writes stay in the buffer for up to 2 s during an fsync (redis src/aof.c).
+    return lines.some((line) => /^aof_buffer_length:[1-9]/.test(line)) ? 'wait' : 'none';
+  }
+  if (has(unchangedLine) && !isForced) return 'none';
+  // SAVE is refused while a BGSAVE runs (redis.io, "SAVE").
+  return has('rdb_bgsave_in_progress:1') ? 'wait' : 'save';
+}
 
 export async function saveMemory(access: MemberAccess, options: SaveMemoryOptions): Promise<void> {
-  const { loads = '/', isForced = false } = options;
   const session = openRedisSession(access, saveTimeoutMs);
-
   async function trySaving(): Promise<boolean> {
-    const has = await readPersistence(access);
-    // A server that is loading has nothing that its files lack.
-    if (has('loading:1')) return !isForced;
-    if (has('aof_enabled:1') && loads.includes('/')) {
-      if (has('aof_last_write_status:err')) throw new StackError('rejected', 'it cannot write its append-only file');
-      // With `everysec`, acknowledged writes stay in the buffer for up to 2 s during an fsync (redis src/aof.c).
-      return has('aof_buffer_length:0');
-    }
-    if (has(unchangedLine) && !isForced) return true;
-    // SAVE is refused while a BGSAVE runs (redis.io, "SAVE").
-    if (has('rdb_bgsave_in_progress:1')) return false;
-    await session.send(['save']);
-    return true;
+    const step = findNextStep(await readPersistence(access), options);
+    if (step === 'save') await session.send(['save']);
+    return step !== 'wait';
   }
   const isSaved = await waitUntil(trySaving, { intervalMs: 20, timeoutMs: saveTimeoutMs }).finally(session.close);
   if (!isSaved) throw new StackError('timeout.condition', 'it does not finish writing its files');

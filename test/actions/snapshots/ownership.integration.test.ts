@@ -176,6 +176,6 @@ test("run from the project's own container, a snapshot neither pauses nor stops 
       ['exec', `${project.name}-dev-1`, process.execPath, join(root, 'dist/cli.js'), ...line.split(' ')],
       { all: true },
     );
-  expect((await inside('snapshot save a')).all).toMatch(/paused web for/);
-  expect((await inside('snapshot restore a --yes')).all).toMatch(/Leaves dev running, because paws-top runs there/);
+  expect((await inside('snapshot save a --yes-remote')).all).toMatch(/paused web for/);
+  expect((await inside('snapshot restore a --yes-remote')).all).toMatch(/Leaves dev running, because paws-top runs there/);
 });

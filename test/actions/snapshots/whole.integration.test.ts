@@ -90,9 +90,11 @@ test('the file from which such a Redis is seeded stays as it is', { timeout }, a
   expect(await redis(project, 'get k')).toBe('seed');
 });
 
-test("the runner of a failed pre_start hook keeps no volume out", { timeout }, async () => {
+test('the runner of a failed pre_start hook keeps no volume out', { timeout }, async () => {
   const project = await startProject({ web: { ...server, volumes: ['files:/files'] } }, ['files']);
-  const labels = [`project=${project.name}`, 'service=web', 'hook=pre_start'].map((label) => `--label=com.docker.compose.${label}`);
+  const labels = [`project=${project.name}`, 'service=web', 'hook=pre_start'].map(
+    (label) => `--label=com.docker.compose.${label}`,
+  );
   await execa('docker', ['create', ...labels, '--volume', `${project.name}_files:/files`, server.image, 'false']);
   await succeed(project, 'snapshot save a');
   expect(await listSnapshots(project)).toMatchObject([{ sources: [{ volume: `${project.name}_files` }] }]);

@@ -10,10 +10,11 @@ import { ensureDebianPackages } from '../../helpers/programs.ts';
 import { docker } from '../../helpers/stack.ts';
 
 // An image cannot drop its parent's VOLUME, so those that need to copy its files instead.
-const postgres = (version: number, data: string, volume = data) => `FROM paws-top/patroni
-USER root
+const postgres = (version: number, data: string, volume = data) => `FROM scratch
+COPY --from=paws-top/patroni / /
 COPY postgres /usr/local/bin/docker-entrypoint.sh
-ENV PG_MAJOR=${version} PGDATA=${data} PATRONICTL_CONFIG_FILE=
+ENV PATH=/usr/lib/postgresql/15/bin:/usr/local/bin:/usr/bin:/usr/sbin:/bin LANG=C.UTF-8 HOME=/var/lib/postgresql
+ENV PG_MAJOR=${version} PGDATA=${data}
 VOLUME ${volume}
 EXPOSE 5432
 STOPSIGNAL SIGINT

@@ -1,30 +1,17 @@
-import { expect, test, vi } from 'vitest';
-import type { MemberAccess } from '../../../source/model/access.ts';
-import { saveMemory } from '../../../source/systems/redis/memory.ts';
+import { expect, test } from 'vitest';
+import { findNextStep } from '../../../source/systems/redis/memory.ts';
 
-const server = vi.hoisted(() => ({ answers: [] as string[], sent: [] as unknown[] }));
-vi.mock('../../../source/systems/redis/inspection/client-probe.ts', () => ({
-  withRedisSession: async () => [server.answers.shift()?.replaceAll(' ', '\r\n')],
-}));
-vi.mock('../../../source/systems/redis/probes/session.ts', () => ({
-  openRedisSession: () => ({ send: async (command: unknown) => server.sent.push(command), close() {} }),
-}));
-
-async function save(answers: readonly string[], loads?: string) {
-  Object.assign(server, { answers: [...answers], sent: [] });
-  await saveMemory({} as MemberAccess, { loads });
-  return server;
-}
-
-test('it waits for the writes that Redis holds back during an fsync', async () => {
-  const answers = [512, 512, 0].map((bytes) => `aof_enabled:1 aof_buffer_length:${bytes}`);
-  expect(await save(answers)).toEqual({ answers: [], sent: [] });
+test.each([
+  ['writes that are held back during an fsync', 'aof_enabled:1 aof_buffer_length:512', {}, 'wait'],
+  ['an append-only file with every write', 'aof_enabled:1 aof_buffer_length:0', {}, 'none'],
+  ['one that the next start would ignore', 'aof_enabled:1 aof_buffer_length:0', { loads: 'dump.rdb' }, 'save'],
+  ['no change since the last save', 'rdb_changes_since_last_save:0', {}, 'none'],
+  ['a save whose file was removed', 'rdb_changes_since_last_save:0', { isForced: true }, 'save'],
+  ['a background save', 'rdb_changes_since_last_save:3 rdb_bgsave_in_progress:1', {}, 'wait'],
+])('with %s', (_, info, options, step) => {
+  expect(findNextStep(info.split(' '), options)).toBe(step);
 });
 
-test('an append-only file that cannot be written is an error', async () => {
-  await expect(save(['aof_enabled:1 aof_last_write_status:err aof_buffer_length:9'])).rejects.toThrow(/cannot write/);
-});
-
-test('an append-only file that the next start would ignore does not count', async () => {
-  expect((await save(['aof_enabled:1 aof_buffer_length:0'], 'dump.rdb')).sent).toEqual([['save']]);
+test('an append-only file that cannot be written is an error', () => {
+  expect(() => findNextStep(['aof_enabled:1', 'aof_last_write_status:err'], {})).toThrow(/cannot write/);
 });
