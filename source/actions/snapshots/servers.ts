@@ -34,10 +34,7 @@ async function listDeclaredDirectories({ startup, read, details }: Service, wasS
   return directory === null || isDoubtful ? [] : [directory];
 }
 
-async function describeServer(
-  service: Service,
-  container: ContainerData | undefined,
-): Promise<Server | null> {
+async function describeServer(service: Service, container: ContainerData | undefined): Promise<Server | null> {
   const { name, startup } = service;
   const members = Object.values(container?.data ?? {});
   if (members.length === 0 && !needsOwnDirectory(startup)) return null;

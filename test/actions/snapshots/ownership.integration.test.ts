@@ -177,5 +177,7 @@ test("run from the project's own container, a snapshot neither pauses nor stops 
       { all: true },
     );
   expect((await inside('snapshot save a --yes-remote')).all).toMatch(/paused web for/);
-  expect((await inside('snapshot restore a --yes-remote')).all).toMatch(/Leaves dev running, because paws-top runs there/);
+  expect((await inside('snapshot restore a --yes-remote')).all).toMatch(
+    /Leaves dev running, because paws-top runs there/,
+  );
 });
