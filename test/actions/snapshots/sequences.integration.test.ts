@@ -99,7 +99,7 @@ function isDroppedByDown(own: Service): boolean {
 }
 
 const seed = Number(process.env.PAWS_TEST_SEED ?? 127);
-const sequences = fc.sample(sequence, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 4), seed });
+const sequences = await fc.sample(sequence, { numRuns: Number(process.env.PAWS_TEST_RUNS ?? 4), seed });
 
 test.for(sequences.map((value, index) => ({ ...value, index })))(
   'sequence $index loses nothing',
