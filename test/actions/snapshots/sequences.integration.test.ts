@@ -2,12 +2,13 @@
  * Gives random projects random edits, saves, restores and take-downs. Each write is a unique token. After each step, every
  * token must be live or in a listed snapshot, unless the step's plan has named that loss.
  */
+import { globSync, readFileSync } from 'node:fs';
 import { execa } from 'execa';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { createProject, type OwnProject, server } from '../project/own-project.ts';
-import { cache, folderOf, listSnapshots, runStranger, storeOf } from './shop.ts';
+import { folderOf, listSnapshots, runStranger, storeOf } from './shop.ts';
 
 const storages = ['named', 'external', 'anonymous', 'shared', 'busy', 'tmpfs', 'host', 'listed', 'none'] as const;
 const redisOptions = { periodic: '', told: '--save 60 1', logged: '--appendonly yes', volatile: '--save ""' };
@@ -36,19 +37,26 @@ const isExcluded = (own: Design): boolean => own.storage === 'busy' || (isServer
 const isHeld = (own: Design): boolean =>
   !isExcluded(own) && (isServer(own) || ['named', 'external', 'anonymous', 'shared', 'listed'].includes(own.storage));
 
-async function define(project: OwnProject, services: readonly Service[]): Promise<void> {
+const images = { mysql: await resolveImage('mysql:8.4'), redis: await resolveImage('redis:8.12') };
+
+/** Health checks would take more CPU than the steps themselves. */
+async function start(project: OwnProject, services: readonly Service[]): Promise<void> {
+  await project.compose('up --detach');
+  const toTest = (own: Service) => (isRedis(own) ? 'redis-cli ping | grep -q PONG' : 'test -s /var/lib/mysql/ibdata1');
+  const wait = (own: Service) => project.exec(own.name, 'sh', '-c', `until ${toTest(own)}; do sleep 0.05; done`);
+  await Promise.all(services.filter(isServer).map(wait));
+}
+
+function define(project: OwnProject, services: readonly Service[]): void {
   const definitions: Record<string, object> = {};
   const volumes: Record<string, object | null> = {};
   for (const own of services) {
     const { name, program, storage } = own;
     const path = directoryOf(own);
     let base: object = server;
-    if (program === 'mysql')
-      base = {
-        image: await resolveImage('mysql:8.4'),
-        healthcheck: { test: `test -s ${path}/ibdata1`, interval: '200ms' },
-      };
-    else if (program !== 'files') base = await cache(redisOptions[program]);
+    if (program === 'mysql') base = { image: images.mysql };
+    else if (program !== 'files')
+      base = { image: images.redis, command: `--protected-mode no ${redisOptions[program]}` };
 
     let mount: object = { volumes: [`${name}:${path}`] };
     if (storage === 'tmpfs') mount = { tmpfs: [path] };
@@ -64,15 +72,17 @@ async function define(project: OwnProject, services: readonly Service[]): Promis
   project.write('.paws-top.yaml', { snapshots: { include, exclude } });
 }
 
-async function add(project: OwnProject, services: Service[], design: Design): Promise<void> {
-  const own = { ...design, name: `s${services.length}` };
-  services.push(own);
-  if (own.storage === 'external') await execa('docker', ['volume', 'create', `${project.name}-${own.name}`]);
-  await define(project, services);
-  await project.compose('up --detach --wait');
-  const argv = own.storage === 'busy' ? ['sleep', '1000'] : ['true'];
-  if (own.storage === 'shared' || own.storage === 'busy')
-    await runStranger(`${project.name}-stranger-${own.name}`, `${project.name}_${own.name}:/v`, ...argv);
+async function add(project: OwnProject, services: Service[], designs: readonly Design[]): Promise<void> {
+  const added = designs.map((design, index) => ({ ...design, name: `s${services.length + index}` }));
+  services.push(...added);
+  for (const { name } of added.filter(({ storage }) => storage === 'external'))
+    await execa('docker', ['volume', 'create', `${project.name}-${name}`]);
+  define(project, services);
+  await start(project, services);
+  for (const { name, storage } of added.filter((own) => ['shared', 'busy'].includes(own.storage))) {
+    const argv = storage === 'busy' ? ['sleep', '1000'] : ['true'];
+    await runStranger(`${project.name}-stranger-${name}`, `${project.name}_${name}:/v`, ...argv);
+  }
 }
 
 const findTokens = (text: string): string[] => [...new Set(text.match(/tok\d+x/g))].sort();
@@ -83,13 +93,16 @@ async function readLive(project: OwnProject, services: readonly Service[]): Prom
   return new Map(await Promise.all(services.map(async (own) => [own.name, findTokens(await read(own))] as const)));
 }
 
-async function readStored(project: OwnProject): Promise<readonly string[]> {
-  const listed = await listSnapshots(project);
-  if (listed.length === 0) return [];
-  const cwd = `${await folderOf(storeOf(project))}/saved`;
-  expect((await execa('ls', { cwd, lines: true })).stdout).toHaveLength(listed.length);
-  const grep = ['-raoh', '--exclude=*.list', '--exclude=*.restored', 'tok[0-9]*x', '.'];
-  return findTokens((await execa('grep', grep, { cwd, reject: false })).stdout);
+/** The end of each sequence checks that these are the snapshots that `list` shows. */
+async function readStored(project: OwnProject): Promise<{ names: readonly string[]; tokens: readonly string[] }> {
+  const store = await folderOf(storeOf(project)).catch(() => null);
+  if (store === null) return { names: [], tokens: [] };
+  const files = globSync(`${store}/saved/*/snapshot.json`).sort();
+  const grep = ['-raoh', '--exclude=*.list', '--exclude=*.restored', 'tok[0-9]*x', `${store}/saved`];
+  return {
+    names: files.map((path) => JSON.parse(readFileSync(path, 'utf8')).name),
+    tokens: findTokens((await execa('grep', grep, { reject: false })).stdout),
+  };
 }
 
 /** Compose's own `down` drops these too, and nobody has said that they should last. */
@@ -112,7 +125,7 @@ test.for(sequences.map((value, index) => ({ ...value, index })))(
       const external = services.map(({ name }) => `${project.name}-${name}`);
       await execa('docker', ['volume', 'rm', '--force', ...external]);
     }, 120_000);
-    for (const design of designs) await add(project, services, design);
+    await add(project, services, designs);
 
     const saved = new Map<string, Tokens>();
     const history = [JSON.stringify(designs)];
@@ -128,13 +141,12 @@ test.for(sequences.map((value, index) => ({ ...value, index })))(
       }
       if (verb === 'add') {
         history.push(`add ${JSON.stringify(design)}`);
-        await add(project, services, design);
+        await add(project, services, [design]);
         continue;
       }
 
       const before = await readLive(project, services);
-      const stored = await readStored(project);
-      const names = (await listSnapshots(project)).map(({ name }) => name);
+      const { names, tokens: stored } = await readStored(project);
       const name = verb === 'save' ? `m${count}` : names[pick % names.length];
       if (name === undefined && verb !== 'down') continue;
       const line = verb === 'down' ? 'down --yes' : `snapshot ${verb} ${name} --yes`;
@@ -143,10 +155,10 @@ test.for(sequences.map((value, index) => ({ ...value, index })))(
       const story = history.join('\n');
       // The guard refuses to take down a server that has the only copy, and a project may have nothing to save.
       if (verb !== 'down' && services.some(isHeld)) expect(code, story).toBe(0);
-      await project.compose('up --detach --wait');
+      if (verb === 'down') await start(project, services);
 
       const after = await readLive(project, services);
-      const kept = new Set([...[...after.values()].flat(), ...(await readStored(project))]);
+      const kept = new Set([...[...after.values()].flat(), ...(await readStored(project)).tokens]);
       if (verb !== 'delete')
         expect(
           stored.filter((token) => !kept.has(token)),
@@ -168,5 +180,7 @@ test.for(sequences.map((value, index) => ({ ...value, index })))(
         if (!mayLose && (verb === 'save' || (verb === 'restore' && !isHeld(own)))) expect(now, what).toEqual(earlier);
       }
     }
+    const listed = (await listSnapshots(project)).map(({ name }) => name);
+    expect(listed.toReversed()).toEqual((await readStored(project)).names);
   },
 );

@@ -25,7 +25,7 @@ export async function startProject(
 export const cache = async (options = '') => ({
   image: await resolveImage('redis:8.12'),
   command: `--protected-mode no ${options}`,
-  healthcheck: { test: 'redis-cli ping | grep -q PONG', interval: '200ms', retries: 300 },
+  healthcheck: { test: 'redis-cli ping | grep -q PONG', interval: '1s', retries: 120 },
 });
 
 export const redis = (project: OwnProject, line: string): Promise<string> =>
