@@ -28,10 +28,10 @@ beforeEach(() => {
   workFolder = createTestFolder();
 });
 
-type Scenario = { images?: string[]; pull?: number; failing?: string };
+type Scenario = { images?: string[]; pull?: number; failing?: string; aptConfig?: string };
 
 /** Fake programs that record their calls. The engine has `images`, and a pull exits with code `pull`. */
-function fakePrograms({ images = [], pull = 1, failing }: Scenario) {
+function fakePrograms({ images = [], pull = 1, failing, aptConfig = '' }: Scenario) {
   const ran: string[] = [];
   const exitCodeOf = (line: string) => {
     if (line.includes(' inspect ')) return images.some((name) => line.endsWith(` ${name}`)) ? 0 : 1;
@@ -43,7 +43,11 @@ function fakePrograms({ images = [], pull = 1, failing }: Scenario) {
     ran.push(line);
     if (argv[0] === 'rm') rmSync(argv.at(-1) ?? '', { recursive: true });
     const exitCode = exitCodeOf(line);
-    return { exitCode, stdout: '', stderr: exitCode === 0 ? '' : 'it went wrong' };
+    return {
+      exitCode,
+      stdout: argv[0] === 'apt-config' ? aptConfig : '',
+      stderr: exitCode === 0 ? '' : 'it went wrong',
+    };
   };
   return { ran, run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
 }
@@ -90,6 +94,17 @@ test("if the pull fails, the image is built from this machine's mirror and given
   expect(ran.filter((line) => /^docker (tag|import).*debian:trixie/.test(line))).toEqual([]);
   expect(printed).toContainEqual(expect.stringMatching(/debian:trixie-slim.*paws-top\/base:trixie/));
   expect(readdirSync(workFolder)).toEqual([]);
+});
+
+test.each([
+  ['by default', '', machine, false],
+  ['if this machine checks it', "CHECKS='true'\n", machine, false],
+  ['unless this machine does not, on the same mirror', "CHECKS='false'\n", machine, true],
+  ["on another mirror than this machine's", "CHECKS='false'\n", { ...machine, aptSources: [] }, false],
+])("the built image checks the expiry of Debian's indexes %s", async (_, aptConfig, host, isDisabled) => {
+  const { ran, done } = ensure({ aptConfig }, { machine: host });
+  await done;
+  expect(ran.some((line) => line.includes('--aptopt=Acquire::Check-Valid-Until "false"'))).toBe(isDisabled);
 });
 
 /** Races a pull against a root filesystem build that was started before the engine was available. */

@@ -147,6 +147,7 @@ async function bootstrap(options: RootfsOptions, folder: string): Promise<string
 
   const exclusions = unneededPaths.map((path) => `path-exclude=${path}`);
   const settings = [...dpkgSettings, ...exclusions].map((setting) => `--dpkgopt=${setting}`);
+  if (mirror !== null && (await acceptsExpiredIndexes(options))) settings.push(`--aptopt=${expiryCheck} "false"`);
 
   const onLine = (line: string) => {
     // For example: I: downloading packages with apt...
@@ -159,6 +160,17 @@ async function bootstrap(options: RootfsOptions, folder: string): Promise<string
   if (mirror !== null) argv.push(mirror);
   await runOrThrow(run, argv, { signal, onLine, env: { TMPDIR: folder } });
   return archive;
+}
+
+const expiryCheck = 'Acquire::Check-Valid-Until';
+
+/**
+ * Whether this machine's apt is set up for a mirror that is a snapshot (apt.conf(5)). An image that uses the same mirror
+ * needs the same setting, because the index of Debian's forky expires after a week.
+ */
+async function acceptsExpiredIndexes({ run, signal }: RootfsOptions): Promise<boolean> {
+  const { stdout } = await run(['apt-config', 'shell', 'CHECKS', `${expiryCheck}/b`], { signal });
+  return stdout.trim() === "CHECKS='false'";
 }
 
 async function importRootfs({ cli, log, signal }: BaseImageOptions, archive: string): Promise<void> {
