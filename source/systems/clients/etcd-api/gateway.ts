@@ -29,18 +29,18 @@ export type EtcdWatchRequest = EtcdRange & { readonly start_revision?: string; r
 const streamAuthTimeoutMs = 2_000;
 
 /**
- * A login needs a quorum (etcdserver/v3_server.go, Authenticate). Most versions answer these requests without a login,
- * so they are tried without one, and then also work during an election.
+ * A login needs a quorum (etcdserver/v3_server.go, Authenticate). Before 3.5.28, etcd answers these requests without one,
+ * so they are tried without one first, and then also work during an election.
  */
 const publicPaths = ['/v3/maintenance/status', '/v3/cluster/member/list'];
 
 /** Tokens outlive their gateway, so that a reconnection during a failover needs no login. Null if etcd requires none. */
-const tokens = new WeakMap<MemberAccess, string | null>();
+export const etcdTokens = new WeakMap<MemberAccess, string | null>();
 
 /** etcd's messages for a missing, invalid or outdated token (api/v3rpc/rpctypes/error.go). */
 const rejectedTokenPattern = /user name is empty|invalid auth token|revision of auth store is old/;
 
-const isTokenRejected = (error: unknown): boolean =>
+export const isTokenRejected = (error: unknown): boolean =>
   error instanceof StackError && (error.kind === 'unauthorized' || rejectedTokenPattern.test(error.message));
 
 /** Returns a function that stores a new token for the member. Calls that overlap share one request. */
@@ -51,7 +51,7 @@ function createLogin(access: MemberAccess, post: (body: object, timeoutMs: numbe
 
   async function logIn(timeoutMs: number): Promise<void> {
     if (username === null || password === null) return;
-    tokens.set(access, parseLoginAnswer(await post({ name: username, password }, timeoutMs), subject));
+    etcdTokens.set(access, parseLoginAnswer(await post({ name: username, password }, timeoutMs), subject));
   }
 
   return (timeoutMs: number): Promise<void> => {
@@ -82,7 +82,7 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
   if (endpoint === null) throw noEndpointError(subject);
 
   const closing = new AbortController();
-  const client = openMemberHttpClient(endpoint, tls, subject, () => tokens.get(access) ?? null);
+  const client = openMemberHttpClient(endpoint, tls, subject, () => etcdTokens.get(access) ?? null);
 
   const post = (path: string, body: unknown, timeoutMs: number): Promise<HttpJsonResponse> =>
     withRequestTimeout((signal) => client.post(path, body, signal), timeoutMs, subject, closing.signal);
@@ -91,12 +91,12 @@ export function openEtcdGateway(access: MemberAccess): EtcdGateway {
 
   /** Runs a request with a token. etcd applies no request whose token it rejects, so that is repeated with a new one. */
   async function withToken<T>(timeoutMs: number, send: () => Promise<T>, isPublic = false): Promise<T> {
-    if (!isPublic && !tokens.has(access)) await login(timeoutMs);
+    if (!isPublic && !etcdTokens.has(access)) await login(timeoutMs);
     try {
       return await send();
     } catch (error) {
       if (credentials.password === null || !isTokenRejected(error)) throw error;
-      tokens.delete(access);
+      etcdTokens.delete(access);
       await login(timeoutMs);
       return send();
     }

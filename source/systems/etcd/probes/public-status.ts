@@ -1,7 +1,7 @@
 /**
- * Reads a member's status without a login. In etcd 3.6.0 to 3.6.11 and 3.5.28 to 3.5.31, Maintenance.Status needs the
- * root role (v3rpc/maintenance.go), but the client port publishes the same facts over HTTP (etcdserver/api/etcdhttp;
- * etcdserver/raft.go, `raft.status`).
+ * Reads a member's status without a login, which needs a quorum. In etcd 3.6.0 to 3.6.11 and 3.5.28 to 3.5.31,
+ * Maintenance.Status even needs the root role (v3rpc/maintenance.go). The client port publishes the same facts over HTTP
+ * (etcdserver/api/etcdhttp; etcdserver/raft.go, `raft.status`).
  */
 
 import { numberOrZero, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
@@ -10,6 +10,19 @@ import { createProbeError } from '../../clients/failures.ts';
 import type { MemberHttpClient } from '../../clients/http.ts';
 import type { EtcdProbeResult } from '../types.ts';
 import { memberListRefreshMs } from './responses.ts';
+
+/** `memberId` is empty if the member publishes no Raft status. */
+export async function readPublicRaftStatus(client: MemberHttpClient) {
+  const raft = recordOrEmpty(recordOrEmpty((await client.get('/debug/vars')).body)['raft.status']);
+  const leaderId = stringOrEmpty(raft.lead);
+  return {
+    memberId: stringOrEmpty(raft.id),
+    leaderId: leaderId === '' || leaderId === '0' ? null : leaderId,
+    term: numberOrZero(raft.term),
+    raftIndex: numberOrZero(raft.commit),
+    appliedIndex: numberOrZero(raft.applied) || null,
+  };
+}
 
 /** Returns a function that reads the status. The metrics are large and change slowly, so they are read less often. */
 export function createPublicStatusReader(
@@ -21,25 +34,18 @@ export function createPublicStatusReader(
   const metric = (name: string) => Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(metrics)?.[1] ?? 0);
 
   return async (hints) => {
-    const [variables, health] = await Promise.all([client.get('/debug/vars'), client.get('/health?serializable=true')]);
-    const raft = recordOrEmpty(recordOrEmpty(variables.body)['raft.status']);
-    const memberId = stringOrEmpty(raft.id);
-    if (memberId === '') throw createProbeError('garbage', subject, undefined, '/debug/vars has no Raft status');
+    const [raft, health] = await Promise.all([readPublicRaftStatus(client), client.get('/health?serializable=true')]);
+    if (raft.memberId === '') throw createProbeError('garbage', subject, undefined, '/debug/vars has no Raft status');
 
     if (hints?.isThorough || performance.now() - metricsReadAt > memberListRefreshMs) {
       metrics = (await client.getText('/metrics')).text;
       metricsReadAt = performance.now();
     }
 
-    const leaderId = stringOrEmpty(raft.lead);
     const healthReason = stringOrEmpty(recordOrEmpty(health.body).reason);
     const alarm = /^ALARM (\w+)/.exec(healthReason)?.[1];
     return {
-      memberId,
-      leaderId: leaderId === '' || leaderId === '0' ? null : leaderId,
-      term: numberOrZero(raft.term),
-      raftIndex: numberOrZero(raft.commit),
-      appliedIndex: numberOrZero(raft.applied) || null,
+      ...raft,
       dbBytes: metric('etcd_mvcc_db_total_size_in_bytes'),
       dbInUseBytes: metric('etcd_mvcc_db_total_size_in_use_in_bytes') || null,
       learner: metric('etcd_server_is_learner') === 1,

@@ -1,5 +1,6 @@
 import type { IMemberListResponse, IStatusResponse } from 'etcd3';
 import { expect, onTestFinished, test } from 'vitest';
+import { recordOrEmpty } from '../../../../source/base/fields.ts';
 import { openEtcdProbe } from '../../../../source/systems/etcd/probes/probe.ts';
 import { parseEtcdMemberList, parseEtcdStatus } from '../../../../source/systems/etcd/probes/responses.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
@@ -94,7 +95,7 @@ test('a status without a member id is rejected as unreadable', () => {
 
 test.each([
   ['without a JSON gateway', '404 Not Found', '404 page not found'],
-  ['if the status needs a login', '400 Bad Request', '{"message":"etcdserver: user name is empty"}'],
+  ['if the user may not read the status', '403 Forbidden', '{"message":"etcdserver: permission denied"}'],
 ])('%s, the probe immediately falls back to gRPC on the same port', async (_, status, body) => {
   const requestLines: string[] = [];
   const server = await startServer((socket) => {
@@ -133,6 +134,55 @@ test.each(['no-leader', 'healthy-follower'])('a member that cannot check a login
 test('a wrong password is reported, although the status needs none', async () => {
   const poll = pollWithLogin('healthy-leader', 'etcdserver: authentication failed, invalid user ID or password');
   await expect(poll).rejects.toMatchObject({ kind: 'unauthorized' });
+});
+
+/** Imitates etcd 3.5.30, whose status and member list need a token, and which gives one only while it has a leader. */
+async function startEtcdWithLogin(password = credentials.password) {
+  const { status, members } = read('healthy-leader');
+  const state = { token: 'first', leader: hex(status.leader) };
+  const { port, requests } = await startHttp((path, body, _response, { headers: { authorization } }) => {
+    if (path === '/debug/vars') return { body: { 'raft.status': { id: 'ab', lead: state.leader, term: 7 } } };
+    if (!path.startsWith('/v3/')) return { body: {} };
+    if (path === '/v3/auth/authenticate') {
+      if (state.leader === '0') return null;
+      const isAccepted = recordOrEmpty(body).password === password;
+      return isAccepted
+        ? { body: { token: state.token } }
+        : { status: 400, body: { message: 'authentication failed' } };
+    }
+    if (authorization === undefined) return { status: 400, body: { message: 'etcdserver: user name is empty' } };
+    if (authorization !== state.token) return { status: 401, body: { message: 'etcdserver: invalid auth token' } };
+    return { body: path === '/v3/maintenance/status' ? status : members };
+  });
+  const probe = openEtcdProbe(accessTo(port, 'etcd', { credentials }), 10_000);
+  onTestFinished(() => probe.close());
+  return { state, probe, countLogins: () => requests.filter(({ path }) => path.endsWith('/authenticate')).length };
+}
+
+test('a status that needs a login gets one, and another only when its token is rejected', async () => {
+  const { state, probe, countLogins } = await startEtcdWithLogin();
+  expect((await probe.query()).roster).toHaveLength(3);
+  await probe.query();
+  expect(countLogins()).toBe(1);
+
+  state.token = 'second';
+  expect((await probe.query()).roster).toHaveLength(3);
+  expect(countLogins()).toBe(2);
+});
+
+test('without a quorum for that login, the published status is read until there is a leader', async () => {
+  const { state, probe, countLogins } = await startEtcdWithLogin();
+  state.leader = '0';
+  expect(await probe.query()).toMatchObject({ memberId: 'ab', leaderId: null, term: 7, roster: null });
+  expect(countLogins()).toBe(0);
+
+  state.leader = 'ab';
+  expect((await probe.query()).roster).toHaveLength(3);
+});
+
+test('the published status does not hide a wrong password', async () => {
+  const { probe } = await startEtcdWithLogin('another');
+  await expect(probe.query()).rejects.toMatchObject({ kind: 'unauthorized' });
 });
 
 test('the members of a cluster share one login, which a thorough poll repeats', async () => {
