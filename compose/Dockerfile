@@ -11,13 +11,18 @@ ARG BASE_IMAGE=debian:trixie-slim
 FROM ${BASE_IMAGE} AS debian
 ENV DEBIAN_FRONTEND=noninteractive
 COPY image/apt.conf /etc/apt/apt.conf.d/zz-paws
-COPY image/unpack image/trim image/add-bookworm /usr/local/sbin/
-# Create all users here, so that every image and volume uses the same UIDs.
+COPY image/unpack image/trim image/add-release image/require-version /usr/local/sbin/
+# Create all users here, so that every image and volume uses the same UIDs. Debian trixie has no PostgreSQL 15.
 RUN groupadd --gid 2379 etcd && useradd --uid 2379 --gid 2379 --no-create-home --home-dir /var/lib/etcd etcd \
  && groupadd --gid 5432 postgres && useradd --uid 5432 --gid 5432 --no-create-home --home-dir /var/lib/postgresql postgres \
  && groupadd --gid 6379 redis && useradd --uid 6379 --gid 6379 --no-create-home --home-dir /data redis \
  && groupadd --gid 8080 app && useradd --uid 8080 --gid 8080 --no-create-home --home-dir /app app \
- && add-bookworm && apt-get update
+ && add-release bookworm postgresql-15 postgresql-client-15 libicu72 libldap-2.5-0 libllvm14
+
+# Trixie's etcd 3.5.16 skips the login for some requests (CVE-2026-33343, CVE-2026-33413), which 3.5.28 has fixed. Since
+# then the list of members needs a login too, which trixie's Patroni 4.0.7 does not send.
+FROM debian AS debian-with-forky
+RUN add-release forky etcd-server etcd-client patroni
 
 FROM debian AS trimmed
 RUN trim
@@ -29,8 +34,11 @@ ENV PATH=/usr/local/bin:/usr/bin:/usr/sbin:/bin LANG=C.UTF-8
 RUN chmod -R a+rX /usr/local/bin/paws-health
 
 # etcd ---------------------------------------------------------------------------------------------------------------
-FROM debian AS etcd-files
-RUN unpack etcd-server etcd-client
+FROM debian-with-forky AS etcd-files
+# The standalone packages keep systemd out. Only data of 3.5.26 or newer may go to etcd 3.6 (etcd.io, "Upgrade etcd from
+# v3.5 to v3.6"), and a volume may be older.
+RUN unpack etcd-server etcd-client openssl systemd-standalone-sysusers systemd-standalone-tmpfiles \
+ && require-version etcd-server 3.5.28 3.6 && rm /out/usr/bin/systemd-*
 
 FROM runtime AS etcd
 COPY --from=etcd-files /out /
@@ -42,11 +50,9 @@ VOLUME /var/lib/etcd
 CMD ["/etc/paws/etcd/start"]
 
 # Patroni and PostgreSQL 15 --------------------------------------------------------------------------------------------
-FROM debian AS patroni-files
-RUN unpack patroni python3-etcd python3-psycopg2 python3-cdiff postgresql-15 libxml2/bookworm
-# Debian's etcd puts an error's text in `message`, where this Patroni does not look (patroni/patroni#3525). After any change
-# of etcd's users, Patroni would not learn that it must log in again, and could not write to etcd until its restart.
-RUN sed -i "s/ or data.get('Error')$/& or data.get('message')/" /out/usr/lib/python3/dist-packages/patroni/dcs/etcd3.py
+FROM debian-with-forky AS patroni-files
+RUN unpack patroni python3-etcd python3-psycopg2 python3-cdiff postgresql-15 libxml2/bookworm \
+ && require-version patroni 4.1.5
 
 FROM runtime AS patroni
 COPY --from=patroni-files /out /

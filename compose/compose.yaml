@@ -20,7 +20,7 @@
 # recreate the container on every profile change.
 #
 # `docker compose up` builds only missing images. If this file needs a newer start script, raise the suffix of that
-# image's tag (-v2). The build also sets the tag without a suffix, which the tutorial and Kubernetes use.
+# image's tag, such as -v2. The build also sets the tag without a suffix, which the tutorial and Kubernetes use.
 name: ${PAWS_PROJECT:-paws}
 
 x-service: &service
@@ -50,7 +50,7 @@ x-build: &build
 
 x-etcd: &etcd
   <<: *service
-  image: paws-top/etcd:${PAWS_IMAGE_TAG:-latest}-v2
+  image: paws-top/etcd:${PAWS_IMAGE_TAG:-latest}-v3
   profiles: [minimal, backend, full, proxy]
   labels: { paws-top.system: etcd }
   mem_limit: 192m
@@ -64,16 +64,16 @@ x-etcd: &etcd
 x-etcd-env: &etcd-env
   ETCD_DATA_DIR: /var/lib/etcd/data
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
-  ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
+  ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER_TOKEN: paws
-  ETCD_INITIAL_CLUSTER: etcd1=http://${PAWS_SUBNET_PREFIX:-172.28}.1.1:2380,etcd2=http://${PAWS_SUBNET_PREFIX:-172.28}.1.2:2380,etcd3=http://${PAWS_SUBNET_PREFIX:-172.28}.1.3:2380
+  ETCD_INITIAL_CLUSTER: etcd1=https://${PAWS_SUBNET_PREFIX:-172.28}.1.1:2380,etcd2=https://${PAWS_SUBNET_PREFIX:-172.28}.1.2:2380,etcd3=https://${PAWS_SUBNET_PREFIX:-172.28}.1.3:2380
   # Patroni writes every few seconds, so keep only an hour of history and keep snapshots small.
   ETCD_AUTO_COMPACTION_RETENTION: "1"
   ETCD_SNAPSHOT_COUNT: "5000"
   ETCD_QUOTA_BACKEND_BYTES: "268435456"
   ETCD_LOG_LEVEL: info
-  # etcd/run makes the cluster require this login, and etcdctl uses it. Until `paws-top up` has generated etcd's own
-  # password, it is that of Patroni's API, which can change Patroni's configuration too.
+  # etcd/run makes the cluster require this login, and derives the peers' key from it. etcdctl uses it too. Until `paws-top up`
+  # has generated etcd's own password, it is that of Patroni's API, which can change Patroni's configuration too.
   ETCDCTL_USER: root
   ETCDCTL_PASSWORD: &etcd-password ${PAWS_ETCD_PASSWORD:-${PAWS_PATRONI_PASSWORD:?run paws-top up}}
   # Compose gives every container the proxies in Docker's config.json, and etcd would use them to reach its peers.
@@ -81,7 +81,7 @@ x-etcd-env: &etcd-env
 
 x-patroni: &patroni
   <<: *service
-  image: paws-top/patroni:${PAWS_IMAGE_TAG:-latest}-v2
+  image: paws-top/patroni:${PAWS_IMAGE_TAG:-latest}-v3
   profiles: [full, proxy]
   labels: { paws-top.system: patroni }
   mem_limit: 384m
@@ -91,7 +91,8 @@ x-patroni: &patroni
   depends_on: [etcd1, etcd2, etcd3]
   healthcheck:
     <<: *health
-    test: [CMD, paws-health, http, "8008", /readiness]
+    # Since Patroni 4.1, /readiness fails on a standby that is not streaming, as during every failover (patroni/api.py).
+    test: [CMD, paws-health, http, "8008", /health]
 
 x-patroni-env: &patroni-env
   PATRONI_SCOPE: paws
@@ -155,7 +156,7 @@ services:
       <<: *etcd-env
       ETCD_NAME: etcd1
       ETCD_ADVERTISE_CLIENT_URLS: http://${PAWS_SUBNET_PREFIX:-172.28}.1.1:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://${PAWS_SUBNET_PREFIX:-172.28}.1.1:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://${PAWS_SUBNET_PREFIX:-172.28}.1.1:2380
     networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.1.1" } }
     ports: ["127.0.0.1:${PAWS_ETCD1_PORT:-2379}:2379"]
     volumes: ["etcd1:/var/lib/etcd"]
@@ -167,7 +168,7 @@ services:
       <<: *etcd-env
       ETCD_NAME: etcd2
       ETCD_ADVERTISE_CLIENT_URLS: http://${PAWS_SUBNET_PREFIX:-172.28}.1.2:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://${PAWS_SUBNET_PREFIX:-172.28}.1.2:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://${PAWS_SUBNET_PREFIX:-172.28}.1.2:2380
     networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.1.2" } }
     ports: ["127.0.0.1:${PAWS_ETCD2_PORT:-2479}:2379"]
     volumes: ["etcd2:/var/lib/etcd"]
@@ -179,7 +180,7 @@ services:
       <<: *etcd-env
       ETCD_NAME: etcd3
       ETCD_ADVERTISE_CLIENT_URLS: http://${PAWS_SUBNET_PREFIX:-172.28}.1.3:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://${PAWS_SUBNET_PREFIX:-172.28}.1.3:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://${PAWS_SUBNET_PREFIX:-172.28}.1.3:2380
     networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.1.3" } }
     ports: ["127.0.0.1:${PAWS_ETCD3_PORT:-2579}:2379"]
     volumes: ["etcd3:/var/lib/etcd"]

@@ -38,9 +38,9 @@ x-etcd: &etcd
 x-etcd-env: &etcd-env
   ETCD_DATA_DIR: /var/lib/etcd/data
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
-  ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
+  ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER_TOKEN: paws
-  ETCD_INITIAL_CLUSTER: etcd1=http://etcd1:2380,etcd2=http://etcd2:2380,etcd3=http://etcd3:2380
+  ETCD_INITIAL_CLUSTER: etcd1=https://etcd1:2380,etcd2=https://etcd2:2380,etcd3=https://etcd3:2380
   ETCD_AUTO_COMPACTION_RETENTION: "1"
   ETCD_SNAPSHOT_COUNT: "5000"
   ETCD_QUOTA_BACKEND_BYTES: "268435456"
@@ -97,7 +97,7 @@ services:
       <<: *etcd-env
       ETCD_NAME: etcd1
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd1:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd1:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd1:2380
     volumes: ["swarm-etcd1:/var/lib/etcd"]
     deploy: { <<: *deploy, placement: *node1 }
 
@@ -108,7 +108,7 @@ services:
       <<: *etcd-env
       ETCD_NAME: etcd2
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd2:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd2:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd2:2380
     volumes: ["swarm-etcd2:/var/lib/etcd"]
     deploy: { <<: *deploy, placement: *node2 }
 
@@ -119,7 +119,7 @@ services:
       <<: *etcd-env
       ETCD_NAME: etcd3
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd3:2379
-      ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd3:2380
+      ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd3:2380
     volumes: ["swarm-etcd3:/var/lib/etcd"]
     deploy: { <<: *deploy, placement: *node3 }
 

@@ -10,7 +10,7 @@ spec:
   selector: { app.kubernetes.io/part-of: paws-top, app: etcd }
   ports: [{ name: client, port: 2379 }, { name: peer, port: 2380 }]
 ---
-# The peer port has no login, so only the members may connect to it.
+# Only the members need the peer port, which also requires their certificate.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -86,11 +86,11 @@ spec:
             - { name: ETCD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "http://0.0.0.0:2379" }
-            - { name: ETCD_LISTEN_PEER_URLS, value: "http://0.0.0.0:2380" }
+            - { name: ETCD_LISTEN_PEER_URLS, value: "https://0.0.0.0:2380" }
             - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "http://$(ETCD_NAME).etcd:2379" }
-            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "http://$(ETCD_NAME).etcd:2380" }
+            - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "https://$(ETCD_NAME).etcd:2380" }
             - name: ETCD_INITIAL_CLUSTER
-              value: etcd-0=http://etcd-0.etcd:2380,etcd-1=http://etcd-1.etcd:2380,etcd-2=http://etcd-2.etcd:2380
+              value: etcd-0=https://etcd-0.etcd:2380,etcd-1=https://etcd-1.etcd:2380,etcd-2=https://etcd-2.etcd:2380
             - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: paws }
             - { name: ETCD_AUTO_COMPACTION_RETENTION, value: "1" }
             - { name: ETCD_SNAPSHOT_COUNT, value: "5000" }

@@ -136,7 +136,8 @@ spec:
             - { name: PATRONI_RESTAPI_USERNAME, value: patroni }
             - { name: PATRONI_RESTAPI_PASSWORD, valueFrom: { secretKeyRef: { name: paws, key: patroni } } }
             - { name: PAWS_APP_PASSWORD, valueFrom: { secretKeyRef: { name: paws, key: app } } }
-          readinessProbe: { httpGet: { path: /readiness, port: 8008 }, periodSeconds: 2, timeoutSeconds: 3 }
+          # Since Patroni 4.1, /readiness fails on a standby that is not streaming, as during every failover (patroni/api.py).
+          readinessProbe: { httpGet: { path: /health, port: 8008 }, periodSeconds: 2, timeoutSeconds: 3 }
           volumeMounts: [{ name: data, mountPath: /var/lib/postgresql }]
           resources: { requests: { cpu: 10m, memory: 32Mi }, limits: { memory: 384Mi } }
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }

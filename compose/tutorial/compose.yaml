@@ -13,7 +13,7 @@ x-patroni: &patroni
   # The engine chooses free ports.
   ports: ["127.0.0.1::5432", "127.0.0.1::8008"]
   healthcheck:
-    test: [CMD, paws-health, http, "8008", /readiness]
+    test: [CMD, paws-health, http, "8008", /health]
     interval: 2s
     timeout: 90s
     start_period: 180s

@@ -14,11 +14,12 @@ const password = 'plain-compose';
 export const membersOf = (system: string): readonly string[] => [1, 2, 3].map((number) => `${system}${number}`);
 
 /** The stack and its volumes are removed when the calling test ends. */
-export function openPlainCompose(block: AddressBlock) {
+export function openPlainCompose(block: AddressBlock, variables: Readonly<Record<string, string>> = {}) {
   const env = {
     ...stackEnvironment(block),
     ...Object.fromEntries(passwordNames.map((name) => [`PAWS_${name}_PASSWORD`, password])),
     COMPOSE_PROFILES: 'full',
+    ...variables,
   };
   const docker = async (...args: readonly string[]) => (await execa('docker', args, { env, stdin: 'ignore' })).stdout;
   const compose = (...args: readonly string[]) => docker('compose', '--file', composeFile, ...args);
@@ -36,6 +37,7 @@ export function openPlainCompose(block: AddressBlock) {
     up: (...services: readonly string[]) => compose('up', '--detach', '--no-deps', ...services),
     exec: (service: string, ...command: readonly string[]) =>
       docker('exec', ...logins, containerOf(service), ...command),
+    sh: (service: string, script: string) => docker('exec', containerOf(service), 'sh', '-c', script),
     /** Adds a program to a container, which need not run, ahead of the image's program of that name. */
     async installProgram(service: string, name: string, script: string): Promise<void> {
       const folder = createTestFolder();

@@ -1,59 +1,41 @@
 // @module-tag serial
-/** Upgrades an included stack whose etcd has no login. Its files come from this repository's history. */
+/** Upgrades the included stack of earlier releases. */
 import { randomBytes } from 'node:crypto';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { secretsFilePath } from '../../source/platform/compose/secrets.ts';
-import { buildContextHashLabel } from '../../source/platform/compose/shipped.ts';
 import { writePrivateFile } from '../../source/platform/state-dir.ts';
 import { reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
-import { docker, eventually } from '../helpers/stack.ts';
+import { eventually } from '../helpers/stack.ts';
 import { createTestFolder } from '../helpers/temporary-folder.ts';
 import { removeStack } from '../setup/prepare-machine.ts';
+import { expectClientPortClosed, expectPeerPortClosed } from './etcd-strangers.ts';
 import { membersOf, passwordNames } from './plain-compose.ts';
+import { extractRelease, releases, reserveImageTag } from './release-files.ts';
 
-const release = '9e1332c15';
 const root = join(import.meta.dirname, '../..');
 const timeout = 1_200_000;
 const psql = 'PGPASSWORD=$PAWS_APP_PASSWORD psql -U paws -At';
 const redisCli = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli';
 
-async function extractRelease(): Promise<string> {
-  const folder = createTestFolder();
-  await execa('git', ['archive', release, 'compose', 'package.json'], { cwd: root }).pipe('tar', ['-x', '-C', folder]);
-  cpSync(join(root, 'compose/backend/dist'), join(folder, 'compose/backend/dist'), { recursive: true });
-  // The release's `up` labels the images that it builds.
-  const file = join(folder, 'compose/compose.yaml');
-  const label = `labels: { ${buildContextHashLabel}: ${release} }`;
-  writeFileSync(file, readFileSync(file, 'utf8').replaceAll('args: *build-args', `$&, ${label}`));
-  return folder;
-}
-
 /** Starts the release's stack with its secrets file and its own images, and stores a value in each system. */
-async function startRelease() {
+async function startRelease(release: string) {
   const block = await reserveAddresses();
-  const { project, firstPort } = block;
-  // paws-top builds this base image where it cannot pull Debian's.
-  const [builtBase] = await docker.listImages({ filters: { reference: ['paws-top/base:trixie'] } });
-  const tag = `upgrade-${process.pid}-${randomBytes(2).toString('hex')}`;
-  const env = {
-    ...stackEnvironment(block),
-    ...(builtBase && { PAWS_BASE_IMAGE: 'paws-top/base:trixie' }),
-    XDG_STATE_HOME: stateHome(block),
-    PAWS_IMAGE_TAG: tag,
-  };
+  const { project } = block;
+  const { imageEnv, removeImages } = await reserveImageTag();
+  const env = { ...stackEnvironment(block), ...imageEnv, XDG_STATE_HOME: stateHome(block) };
   onTestFinished(async () => {
     await removeStack(block);
-    for (const { RepoTags } of await docker.listImages({ filters: { reference: [`paws-top/*:${tag}*`] } }))
-      for (const name of RepoTags ?? []) if (name.includes(tag)) await docker.getImage(name).remove({ noprune: true });
+    await removeImages();
   }, 180_000);
 
   const secrets = secretsFilePath(env, project);
-  const lines = passwordNames.map((name) => `PAWS_${name}_PASSWORD=${randomBytes(16).toString('hex')}\n`);
+  const names = release === releases.withoutLogin ? passwordNames : [...passwordNames, 'ETCD'];
+  const lines = names.map((name) => `PAWS_${name}_PASSWORD=${randomBytes(16).toString('hex')}\n`);
   await writePrivateFile(secrets, lines.join(''));
   const sh = async (service: string, script: string) =>
     (await execa('docker', ['exec', `${project}-${service}-1`, 'sh', '-c', script])).stdout;
@@ -70,16 +52,13 @@ async function startRelease() {
     await paws('status', '--wait', '--timeout', '180');
   }
 
-  async function writeAnonymously(index: number): Promise<string> {
-    const body = JSON.stringify({ key: btoa('kept'), value: btoa('etcd') });
-    return (await fetch(`http://127.0.0.1:${firstPort + index}/v3/kv/put`, { method: 'POST', body })).text();
-  }
-
   async function expectDataBehindLogin(): Promise<void> {
-    for (const [index, member] of membersOf('etcd').entries()) {
-      expect(await writeAnonymously(index)).toContain('user name is empty');
+    for (const member of membersOf('etcd')) {
+      await expectClientPortClosed(sh, member);
+      await expectPeerPortClosed(sh, member);
       expect(await sh(member, 'etcdctl get kept --print-value-only')).toBe('etcd');
     }
+    await expect.poll(() => sh('etcd1', 'etcdctl member list')).not.toMatch(/http:\S+:2380/);
     expect(await sh('patroni1', `${psql} -c 'table kept'`)).toBe('42');
     expect(await sh('redis1', `${redisCli} get kept`)).toBe('redis');
 
@@ -91,8 +70,10 @@ async function startRelease() {
     }
   }
 
-  await composeUp(await extractRelease());
-  expect(await writeAnonymously(0)).toContain('revision');
+  const folder = createTestFolder();
+  await extractRelease(release, folder);
+  await composeUp(folder);
+  expect(await sh('etcd1', 'etcdctl put kept etcd')).toBe('OK');
   const primary = '-h patroni1,patroni2,patroni3 -d "dbname=paws target_session_attrs=primary"';
   await eventually(() => sh('patroni1', `${psql} ${primary} -c 'create table kept as select 42'`), 30_000);
   expect(await sh('redis1', `${redisCli} set kept redis`)).toBe('OK');
@@ -104,21 +85,25 @@ async function expectDrillsToPass({ paws }: Awaited<ReturnType<typeof startRelea
     expect(JSON.parse(await paws('drill', drill, '--yes', '--json'))).toMatchObject({ verdict: 'passed' });
 }
 
-test('up adds a password for etcd, and keeps the data and the other passwords', { timeout }, async () => {
-  const stack = await startRelease();
+test.each(Object.values(releases))('up upgrades %s, with its data and passwords', { timeout }, async (release) => {
+  const stack = await startRelease(release);
   const before = stack.readSecrets();
   await stack.paws('up', 'full', '--yes');
-  expect(stack.readSecrets()).toEqual({ ...before, PAWS_ETCD_PASSWORD: expect.stringMatching(/^[0-9a-f]{32}$/) });
+  expect(stack.readSecrets()).toEqual({ PAWS_ETCD_PASSWORD: expect.stringMatching(/^[0-9a-f]{32}$/), ...before });
   await stack.expectDataBehindLogin();
   await expectDrillsToPass(stack);
 });
 
-test('docker compose up needs no new password, and etcd follows one that is set later', { timeout }, async () => {
-  const stack = await startRelease();
-  await stack.composeUp(root);
-  await stack.expectDataBehindLogin();
-  await expectDrillsToPass(stack);
+test.each(Object.values(releases))(
+  'Compose upgrades %s, and etcd follows a new password',
+  { timeout },
+  async (release) => {
+    const stack = await startRelease(release);
+    await stack.composeUp(root);
+    await stack.expectDataBehindLogin();
+    await expectDrillsToPass(stack);
 
-  await stack.composeUp(root, { PAWS_ETCD_PASSWORD: 'a "new" \\ päss:word' });
-  await stack.expectDataBehindLogin();
-});
+    await stack.composeUp(root, { PAWS_ETCD_PASSWORD: 'a "new" \\ päss:word' });
+    await stack.expectDataBehindLogin();
+  },
+);

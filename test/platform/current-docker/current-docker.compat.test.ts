@@ -36,7 +36,7 @@ beforeAll(async () => {
 
   const tags = (await docker.listImages()).flatMap(({ RepoTags }) => RepoTags ?? []);
   const copied = tags.filter((tag) =>
-    /^(paws-top\/(base:trixie|(backend|etcd|nettools|patroni|redis):latest(-v2)?)|debian:trixie-slim)$/.test(tag),
+    /^(paws-top\/(base:trixie|(backend|etcd|nettools|patroni|redis):latest(-v\d+)?)|debian:trixie-slim)$/.test(tag),
   );
   await loadImages(machine.inside('docker', 'load'), copied);
 }, timeoutMs);

@@ -64,7 +64,7 @@ export function testPodman({ version, suite, includedStack, podmanComposeStack }
     const containerCount = profile === 'full' ? 13 : 5;
 
     beforeAll(() => {
-      const stack = `paws-top/(etcd|patroni|redis${profile === 'full' ? '|backend' : ''}):latest(-v2)?`;
+      const stack = `paws-top/(etcd|patroni|redis${profile === 'full' ? '|backend' : ''}):latest(-v[0-9]+)?`;
       // Only `dev` has to build the nettools image. Root's builds raise the open file limit, which some hosts forbid.
       const nettools = user === 'dev' ? 'paws-top/base:trixie|debian:trixie-slim' : 'paws-top/nettools:latest';
       return startService(machine, user, new RegExp(`^(${stack}|${nettools})$`));

@@ -2,8 +2,8 @@
 ARG BASE_IMAGE=debian:trixie-slim
 FROM ${BASE_IMAGE} AS files
 COPY image/apt.conf /etc/apt/apt.conf.d/zz-paws
-COPY image/add-bookworm /usr/local/sbin/
-RUN add-bookworm && apt-get update && cd /tmp && apt-get download patroni/bookworm && dpkg -x patroni_*.deb /out
+COPY image/add-release /usr/local/sbin/
+RUN add-release bookworm && cd /tmp && apt-get download patroni/bookworm && dpkg -x patroni_*.deb /out
 
 FROM paws-top/patroni
 USER root

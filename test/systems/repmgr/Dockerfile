@@ -2,8 +2,8 @@
 ARG BASE_IMAGE=debian:trixie-slim
 FROM ${BASE_IMAGE} AS files
 COPY image/apt.conf /etc/apt/apt.conf.d/zz-paws
-COPY image/add-bookworm /usr/local/sbin/
-RUN add-bookworm && apt-get update && cd /tmp && apt-get download postgresql-15-repmgr && dpkg -x ./*.deb /out
+COPY image/add-release /usr/local/sbin/
+RUN add-release bookworm && cd /tmp && apt-get download postgresql-15-repmgr && dpkg -x ./*.deb /out
 
 FROM paws-top/patroni
 COPY --from=files /out/usr/lib/postgresql/ /usr/lib/postgresql/
