@@ -117,3 +117,21 @@ describe('volumes of 2.0.0', { timeout: 900_000 }, () => {
     await expectUpgraded(stack, 'old');
   });
 });
+
+test('the password changes one member at a time, and its previous key is then refused', {
+  timeout: 900_000,
+}, async () => {
+  const before = openPlainCompose(block, { ...imageEnv, PAWS_ETCD_PASSWORD: 'other' });
+  await before.compose('up', '--build', '--detach', ...members);
+  for (const member of members) await write(before, member, 'old');
+
+  const stack = openPlainCompose(block, imageEnv);
+  for (const member of members) {
+    await stack.up(member);
+    await write(stack, member, member);
+  }
+  // The helper's foreign certificates come from the password "other". The last member had no peer left that used it.
+  await expectPeerPortClosed(stack.sh, 'etcd3');
+  await stack.compose('restart', 'etcd1', 'etcd2');
+  await expectUpgraded(stack, 'etcd3');
+});
