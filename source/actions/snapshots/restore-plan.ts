@@ -49,7 +49,8 @@ function willHave({ servers }: Survey, { name: service, mounts, details }: Servi
     ...(details === null ? unmounted.map((path) => namePlace(path, service)) : []),
     ...volumes.map(([path, { source }]) => source || namePlace(path, service)),
   ];
-  return names.includes(name);
+  // The replicas of a service have numbers.
+  return names.includes(name) || (details === null && names.includes(name.replace(/(?<= of \S+)-\d+$/, '')));
 }
 
 /** Refuses data that its server could not load, or would not find. `name` is the one that `saved` has in this checkout. */
@@ -70,8 +71,18 @@ function assertFitsServer({ snapshot, formats }: RestoreRequest, saved: Source, 
     );
 
   const isMounted = sources.some((source) => source.name === name && source.services.includes(service.name));
-  if (!isMemory(saved) && !isMounted && !willHave(survey, service, name))
-    refuse(snapshot, `${service.name} no longer keeps its data in ${name}; mount that again first`);
+  if (isMemory(saved)) return;
+  if (!isMounted && !willHave(survey, service, name))
+    refuse(
+      snapshot,
+      `${service.name} now keeps its data elsewhere, not in ${name}; put its earlier \`volumes\` back first`,
+    );
+  const { lookup } = saved.server;
+  if (lookup !== undefined && now?.lookup !== undefined && now.lookup !== lookup) {
+    const [then, next] = [lookup, now.lookup].map((path) => (path === '.' ? 'the top of its mount' : path));
+    const advice = 'put its earlier settings back into the Compose file, run `paws-top down`, and try again';
+    refuse(snapshot, `${service.name} would start empty, because it loads ${next}, and no longer ${then}; ${advice}`);
+  }
 }
 
 /**

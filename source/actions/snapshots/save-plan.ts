@@ -1,8 +1,10 @@
 /** Plans a snapshot that is whole, and says what it holds and leaves out. */
+import { statSync } from 'node:fs';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import { dataRulesBySystem } from '../../guard/rules.ts';
 import { findSystem } from '../../guard/start-order.ts';
+import { findRemoteName } from '../../platform/platform.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { findRules, isRunning, type LiveContainer, type SnapshotContext, withUndo } from './halt.ts';
 import { areServersSound, startAll } from './restart.ts';
@@ -41,6 +43,22 @@ function listUnreachable(containers: readonly LiveContainer[]): readonly Omissio
   });
 }
 
+/** A misspelt entry would otherwise pass for saved. */
+function listMissing({ platform }: ActionDependencies, { sources }: Survey): readonly Omission[] {
+  if (findRemoteName(platform) !== null) return [];
+  // `stat` throws for a path that only root may see, which the copy can.
+  const isMissing = (path: string): boolean => {
+    try {
+      return statSync(path, { throwIfNoEntry: false }) === undefined;
+    } catch {
+      return false;
+    }
+  };
+  const remedy = `create it, or correct ${nameSetting('include')}, which takes no patterns`;
+  const missing = sources.filter((source) => 'only' in source && isMissing(source.name));
+  return missing.map(({ name }) => ({ name, why: 'no such file or folder', remedy }));
+}
+
 const refuse = (why: string): never => {
   throw new StackError('precondition.action-refused', `cannot save a snapshot: ${why}`);
 };
@@ -48,7 +66,7 @@ const refuse = (why: string): never => {
 /** Plans a snapshot that is whole. Changes nothing. @throws StackError if there can be none */
 export async function planSave(dependencies: ActionDependencies, survey: Survey): Promise<SavePlan> {
   const plan = planCopy(survey);
-  const gaps = findGaps([...survey.omitted, ...listUnreachable(plan.containers)]);
+  const gaps = findGaps([...survey.omitted, ...listUnreachable(plan.containers), ...listMissing(dependencies, survey)]);
   if (gaps !== null) refuse(gaps);
   if (survey.sources.length === 0)
     refuse(['the project has no volume to save.', ...describeOmitted(survey.omitted)].join(' ').replace(/\.$/, ''));

@@ -1,10 +1,12 @@
 /** Finds which of a project's services are servers, and where each keeps its data. The guard's answer counts first. */
+import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { findDataDirectory, needsOwnDirectory, readDataSetup } from '../../guard/directories.ts';
 import { findSystem } from '../../guard/start-order.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerData, MemberData } from '../../model/guard.ts';
+import { findPlace } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
@@ -26,24 +28,22 @@ export type Servers = {
   readonly access: readonly MemberAccess[];
 };
 
-/** Where the guard has looked in vain, an uncertain setting may name an empty folder instead of the one with the data. */
-async function listDeclaredDirectories({ startup, read, details }: Service, wasSought: boolean): Promise<string[]> {
-  const setup = await readDataSetup(startup, read);
-  const directory = setup?.directory ?? findDataDirectory(startup);
-  const isDoubtful = wasSought && !setup?.isCertain && details?.container.state !== 'created';
-  return directory === null || isDoubtful ? [] : [directory];
-}
-
 async function describeServer(service: Service, container: ContainerData | undefined): Promise<Server | null> {
-  const { name, startup } = service;
+  const { name, startup, read, details, mounts } = service;
   const members = Object.values(container?.data ?? {});
   if (members.length === 0 && !needsOwnDirectory(startup)) return null;
 
+  const setup = await readDataSetup(startup, read);
+  const declared = setup?.directory ?? findDataDirectory(startup);
   const located = members.flatMap(({ places = [] }) => places.map(({ directory }) => directory));
+  // Where the guard has looked in vain, an uncertain setting may name an empty folder instead of the one with the data.
+  const isDoubtful = members.length > 0 && !setup?.isCertain && details?.container.state !== 'created';
+  const isKnown = declared !== null && setup?.isCertain !== false;
+  const lookup = isKnown ? posix.join(findPlace(declared, mounts)?.subpath ?? '', setup?.loads ?? '') : undefined;
   const { product, version } = readRelease(service);
   return {
-    identity: { service: name, product, versions: version === undefined ? [] : [version] },
-    directories: located.length > 0 ? located : await listDeclaredDirectories(service, members.length > 0),
+    identity: { service: name, product, versions: version === undefined ? [] : [version], lookup },
+    directories: located.length > 0 || declared === null || isDoubtful ? located : [declared],
     data: members[0],
   };
 }

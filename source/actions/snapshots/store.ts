@@ -39,6 +39,8 @@ export type ServerIdentity = {
   readonly service: string;
   readonly versions: readonly string[];
   readonly product?: string | undefined;
+  /** The folder or file in its mount that its settings make it load, if they are certain. */
+  readonly lookup?: string | undefined;
 };
 
 export const isMemory = (source: Source): source is Source & ContainerPath => 'isMemory' in source;

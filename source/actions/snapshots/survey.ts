@@ -259,7 +259,7 @@ function judgeUnmountedData(
   engine: Engine,
 ): Use[] {
   const { identity, directories, data } = server;
-  const remedy = `give ${name} a volume, ${toExclude(name)}`;
+  const remedy = `mount a volume at ${directories[0] ?? 'its data directory'}, ${toExclude(name)}`;
   const refuse = (why: string): Use[] => [leave({ name: nameServerData(name), why, service: name, remedy })];
   const source = { services: [name], server: identity, container: details.container.name };
   if (directories.length === 0) {

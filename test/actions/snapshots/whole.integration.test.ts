@@ -154,20 +154,22 @@ test('listed folders and files of the host are saved, and all others are named',
     /Leaves out \/run of web \(in memory\).*db\.sqlite3, \S+notes\.txt and \S+uploads \(on the host/s,
   );
 
-  project.write('.paws-top.yaml', { snapshots: { include: ['uploads', './db.sqlite3', 'sub/app.db', 'later'] } });
+  project.write('.paws-top.yaml', { snapshots: { include: ['uploads', './db.sqlite3', 'sub/app.db'] } });
   await execa('chown', ['--recursive', '1000', project.folder]);
   await succeed(project, 'snapshot save a');
-  for (const path of [...Object.keys(files), 'uploads/b', 'sub/app.db-wal', 'later/c']) project.write(path, 'two');
+  for (const path of [...Object.keys(files), 'uploads/b', 'sub/app.db-wal']) project.write(path, 'two');
   const restored = await succeed(project, 'snapshot restore a --yes');
   const read = (path: string) =>
     existsSync(join(project.folder, path)) ? readFileSync(join(project.folder, path), 'utf8') : null;
-  const paths = [...Object.keys(files), 'uploads/b', 'sub/app.db-wal', 'later/c'];
-  expect(paths.map(read)).toEqual(['one', 'one', 'two', 'one', null, null, null]);
+  const paths = [...Object.keys(files), 'uploads/b', 'sub/app.db-wal'];
+  expect(paths.map(read)).toEqual(['one', 'one', 'two', 'one', null, null]);
   expect(await project.exec('web', 'cat', '/app/db.sqlite3')).toBe('one');
   expect(statSync(project.folder).uid).toBe(1000);
   await succeed(project, findUndo(restored));
   expect(paths.map(read)).toEqual(paths.map(() => 'two'));
 
+  project.write('.paws-top.yaml', { snapshots: { include: '*.sqlite3' } });
+  expect(await project.paws('snapshot save b')).toMatchObject(refusal('no such file or folder'));
   symlinkSync(createTestFolder(), join(project.folder, 'outside'));
   for (const include of ['.', '../elsewhere', 'outside']) {
     project.write('.paws-top.yaml', { snapshots: { include } });
@@ -215,6 +217,33 @@ test('a project with only MySQL is saved, and an earlier series refuses its file
   await project.compose('down');
   project.write('compose.yaml', { services: await services('mysql:8.0'), volumes: { data: null } });
   expect(await project.paws('snapshot restore a --yes')).toMatchObject(refusal('from version 8.4', 'has version 8.0'));
+});
+
+test('files that the server would no longer load are refused', { timeout }, async () => {
+  const db = await database();
+  const keys = { ...(await cache()), volumes: ['keys:/data'] };
+  const project = await startProject({ db, cache: keys }, ['data', 'keys']);
+  await succeed(project, 'snapshot save a');
+  await project.compose('down');
+  const moved = { ...db, environment: { ...db.environment, PGDATA: '/var/lib/postgresql/data/pgdata' } };
+  for (const [services, loaded] of [
+    [{ db: moved, cache: keys }, 'pgdata'],
+    [{ db, cache: { ...keys, ...(await cache('--appendonly yes')) } }, 'appendonlydir'],
+    [{ db, cache: { ...keys, ...(await cache('--dbfilename app.rdb')) } }, 'app.rdb'],
+  ] as const) {
+    project.write('compose.yaml', { services, volumes: { data: null, keys: null } });
+    expect(await project.paws('snapshot restore a --yes')).toMatchObject(refusal('would start empty', loaded));
+  }
+});
+
+test('the anonymous volumes of a scaled service are restored after down', { timeout }, async () => {
+  const project = await startProject({ web: { ...server, volumes: ['/files'], deploy: { replicas: 2 } } });
+  await project.exec('web', 'touch', '/files/kept');
+  await succeed(project, 'snapshot save a');
+  await project.compose('down --volumes');
+  await succeed(project, 'snapshot restore a --yes');
+  await project.compose('up --detach');
+  expect(await project.exec('web', 'ls', '/files')).toBe('kept');
 });
 
 test('the keys of Redis 7 are restored into Redis 8, from an anonymous volume into none', { timeout }, async () => {
