@@ -31,6 +31,7 @@ const notAdvice: Readonly<Record<string, readonly string[]>> = {
   'actions/project/calls.ts': ['--renew-anon-volumes'],
   'actions/project/remove-services.ts': ['docker rm'],
   'actions/snapshots/copy.ts': ['rm -r'],
+  'actions/snapshots/memory.ts': ['rm -r'],
   'actions/snapshots/mirror.ts': ['rm -r'],
   'actions/snapshots/store.ts': ['rm -r'],
   'commands/stack/arguments.ts': ['--renew-anon-volumes'],

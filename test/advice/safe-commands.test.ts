@@ -17,8 +17,11 @@ import { hostileNames, paste } from '../helpers/pasted.ts';
 const safeValues: Readonly<Record<string, readonly string[]>> = {
   // Our own text, numbers, and values that are already quoted or checked.
   'actions/snapshots/before-start.ts': ["paths.map(quoteBytes).join(' ')"],
+  'actions/snapshots/copy.ts': ['stageOf(source)', 'fetched'],
+  'actions/snapshots/memory.ts': ['stageOf(memory)', 'folder'],
   'actions/snapshots/mirror.ts': ['user', 'group', 'folder', "(mode & 0o7777).toString(8).padStart(5, '0')"],
-  'actions/snapshots/store.ts': ['newFolder', 'oldFolder', 'path'],
+  'actions/snapshots/store.ts': ['newFolder', 'oldFolder', 'root', 'path'],
+  'actions/snapshots/tools.ts': ['spareImage'],
   'platform/commands/ssh-preset.ts': ['program'],
   'platform/docker/setup/setup-advice.ts': ['start', 'thenStart(start)', "thenStart('sudo rc-service docker start')"],
   'platform/kubernetes/faults/partition.ts': ['installedFile'],

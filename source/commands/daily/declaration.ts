@@ -75,7 +75,10 @@ export const run = declareCommand({
   userCommand: 'after the argument',
   completion: 'service',
   flags: runFlags,
-  briefFlags: { label: 'As in restart', names: Object.keys(consentFlags) },
+  briefFlags: {
+    label: 'As in Compose, and in restart',
+    names: ['capAdd', 'capDrop', 'useAliases', 'quietPull', ...Object.keys(consentFlags)],
+  },
   details:
     'NAME is a service, or else one of the "commands" in .paws-top.yaml, to which CMD is appended. See "paws-top help own-project".',
   exitCodes: programExitCodes,
