@@ -95,13 +95,13 @@ const readTable = async (client: pg.Client): Promise<number[]> =>
 
 const readKey = async (client: Redis): Promise<number[]> => (await client.smembers(name)).map(Number);
 
-async function fetchJson<T>(member: string, portAndPath: string, init: RequestInit = {}): Promise<T> {
+async function fetchJson<T>(member: string, portAndPath: string): Promise<T> {
   const url = `http://${addressOf(member, SUBNET_PREFIX)}:${portAndPath}`;
-  const response = await fetch(url, { ...init, signal: AbortSignal.timeout(timeoutMs) });
+  const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
   return (await response.json()) as T;
 }
 
-type EtcdStatus = { readonly header: { readonly member_id: string }; readonly leader?: string };
+type EtcdVariables = { readonly 'raft.status': { readonly id: string; readonly lead: string } };
 type PatroniStatus = {
   readonly state: string;
   readonly role: string;
@@ -112,8 +112,9 @@ type PatroniStatus = {
 
 const describers = {
   async etcd(member: string): Promise<MemberFacts> {
-    const status = await fetchJson<EtcdStatus>(member, '2379/v3/maintenance/status', { method: 'POST', body: '{}' });
-    return { isLeader: status.leader === status.header.member_id, isWorking: status.leader !== undefined };
+    // The status of the API needs a login, and a login needs a quorum.
+    const { id, lead } = (await fetchJson<EtcdVariables>(member, '2379/debug/vars'))['raft.status'];
+    return { isLeader: lead === id, isWorking: lead !== '0' };
   },
   async patroni(member: string): Promise<MemberFacts> {
     const status = await fetchJson<PatroniStatus>(member, '8008/patroni');
