@@ -87,11 +87,8 @@ describe('a stack with all its data in memory', () => {
   test('a restart from the screen needs a choice of its own', async () => {
     await withActions(async ({ act }) => {
       const { preview, progress } = await act('container.restart', { on: 'db', choice: 'go' });
-      expect(preview.choices.map(({ id }) => id)).toEqual([
-        'leave',
-        'go+allow-data-loss',
-        'go+allow-data-loss+after-snapshot',
-      ]);
+      expect(preview.choices.map(({ id }) => id)).toEqual(['leave', 'go+allow-data-loss']);
+      expect(preview.effects).toContainEqual(expect.stringMatching(/^No snapshot can be saved first: .*tmpfs/));
       expect(progress).toMatchObject({ stage: 'failed' });
     }, project);
     expect(await run('db', 'psql', '-Atc', 'table orders')).toBe('2');
