@@ -53,6 +53,8 @@ function willHave({ servers }: Survey, { name: service, mounts, details }: Servi
   return names.includes(name) || (details === null && names.includes(name.replace(/(?<= of \S+)-\d+$/, '')));
 }
 
+const describeLookup = (path: string): string => (path === '.' ? 'the top of its mount' : path);
+
 /** Refuses data that its server could not load, or would not find. `name` is the one that `saved` has in this checkout. */
 function assertFitsServer({ snapshot, formats }: RestoreRequest, saved: Source, name: string, survey: Survey): void {
   const { services, servers, sources, omitted } = survey;
@@ -79,7 +81,8 @@ function assertFitsServer({ snapshot, formats }: RestoreRequest, saved: Source, 
     );
   const { lookup } = saved.server;
   if (lookup !== undefined && now?.lookup !== undefined && now.lookup !== lookup) {
-    const [then, next] = [lookup, now.lookup].map((path) => (path === '.' ? 'the top of its mount' : path));
+    const then = describeLookup(lookup);
+    const next = describeLookup(now.lookup);
     const advice = 'put its earlier settings back into the Compose file, run `paws-top down`, and try again';
     refuse(snapshot, `${service.name} would start empty, because it loads ${next}, and no longer ${then}; ${advice}`);
   }
