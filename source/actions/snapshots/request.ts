@@ -7,6 +7,7 @@ import { createOutdatedError } from '../project/execute.ts';
 import { finishBoth } from './finish-both.ts';
 import { haveLiveContainersChanged, type SnapshotContext } from './halt.ts';
 import { listSnapshots, readFromStore } from './list.ts';
+import { readDataFiles } from './lookups.ts';
 import { assertValidName } from './names.ts';
 import { findSnapshot, selectSnapshots } from './origin.ts';
 import { restoreSnapshot } from './restore.ts';
@@ -86,10 +87,14 @@ const planRestoring: Planner = async (dependencies, project, request) => {
     surveyProject(dependencies, project),
     readFromStore(dependencies, project, request.signal, async ({ shell, snapshots }) => {
       const snapshot = findRequested(dependencies, project, request, snapshots);
-      return { snapshot, formats: await readFormats(shell, snapshot) };
+      return { snapshot, formats: await readFormats(shell, snapshot), files: await readDataFiles(shell, snapshot) };
     }),
   ]);
-  const found = stored ?? { snapshot: findRequested(dependencies, project, request, []), formats: new Map() };
+  const found = stored ?? {
+    snapshot: findRequested(dependencies, project, request, []),
+    formats: new Map(),
+    files: new Map(),
+  };
   const plan = await planRestore(dependencies, found, survey);
   return {
     effects: plan.effects,

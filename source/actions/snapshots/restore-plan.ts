@@ -7,6 +7,7 @@ import { isAnonymousVolume } from '../../platform/storage.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import type { Pair } from './copy.ts';
 import { isRunning, type LiveContainer } from './halt.ts';
+import { type DataFile, listSavedLookups } from './lookups.ts';
 import { moveToOrigin } from './origin.ts';
 import { planCopy, type SavePlan } from './save.ts';
 import { describeStop, isEmptiedBy, say } from './save-plan.ts';
@@ -22,7 +23,11 @@ export const startAdviceByKind: Partial<Record<SavedSnapshot['kind'], string>> =
   'before-load': 'to load dump.rdb, set `appendonly no` and run `paws-top up`',
 };
 
-export type RestoreRequest = { readonly snapshot: SavedSnapshot; readonly formats: ReadonlyMap<string, Formats> };
+export type RestoreRequest = {
+  readonly snapshot: SavedSnapshot;
+  readonly formats: ReadonlyMap<string, Formats>;
+  readonly files: ReadonlyMap<Source, readonly DataFile[]>;
+};
 
 export type RestorePlan = RestoreRequest & {
   /** Saves the present state of exactly the sources that the restore writes to. */
@@ -55,8 +60,15 @@ function willHave({ servers }: Survey, { name: service, mounts, details }: Servi
 
 const describeLookup = (path: string): string => (path === '.' ? 'the top of its mount' : path);
 
-/** Refuses data that its server could not load, or would not find. `name` is the one that `saved` has in this checkout. */
-function assertFitsServer({ snapshot, formats }: RestoreRequest, saved: Source, name: string, survey: Survey): void {
+/** Refuses data that its server could not load, or would not find. `nameHere` names a source in this checkout. */
+function assertFitsServer(
+  request: RestoreRequest,
+  saved: Source,
+  nameHere: (source: Source) => string,
+  survey: Survey,
+): void {
+  const { snapshot, formats } = request;
+  const name = nameHere(saved);
   const { services, servers, sources, omitted } = survey;
   const omission = omitted.find((other) => other.name === name);
   if (omission !== undefined)
@@ -79,12 +91,17 @@ function assertFitsServer({ snapshot, formats }: RestoreRequest, saved: Source, 
       snapshot,
       `${service.name} now keeps its data elsewhere, not in ${name}; put its earlier \`volumes\` back first`,
     );
-  const { lookup } = saved.server;
-  if (lookup !== undefined && now?.lookup !== undefined && now.lookup !== lookup) {
+  if (now?.lookup === undefined) return;
+  const lookups = listSavedLookups(request, service, now, nameHere);
+  const [lookup] = lookups;
+  if (lookup !== undefined && !lookups.includes(now.lookup)) {
     const then = describeLookup(lookup);
     const next = describeLookup(now.lookup);
     const advice = 'put its earlier settings back into the Compose file, run `paws-top down`, and try again';
-    refuse(snapshot, `${service.name} would start empty, because it loads ${next}, and no longer ${then}; ${advice}`);
+    refuse(
+      snapshot,
+      `${service.name} would start without that data, because it loads ${next}, and no longer ${then}; ${advice}`,
+    );
   }
 }
 
@@ -141,7 +158,7 @@ export async function planRestore(
   const isWanted = (saved: Source): boolean =>
     !survey.omitted.some((omission) => omission.name === nameHere(saved) && isExcluded(omission));
   const wanted = snapshot.sources.filter(isWanted);
-  for (const saved of wanted) assertFitsServer(request, saved, nameHere(saved), survey);
+  for (const saved of wanted) assertFitsServer(request, saved, nameHere, survey);
 
   const findLive = (saved: Source) => survey.sources.find(({ name }) => name === nameHere(saved));
   const isNamedVolume = (saved: Source): boolean => 'volume' in saved && !isAnonymousVolume(saved.volume.name);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { findOwnContainers, type LiveContainer } from '../../../source/actions/snapshots/halt.ts';
+import { deriveLookups } from '../../../source/actions/snapshots/lookups.ts';
 import { createFreeName, createName } from '../../../source/actions/snapshots/names.ts';
 import { findMisfit } from '../../../source/actions/snapshots/versions.ts';
 
@@ -41,6 +42,25 @@ test('a snapshot that has only the major version is judged by its files', () => 
   expect(findMisfit(then, { postgres: [], rdb: [17] }, identify('redis 8.8.0'))).toMatch(/version 17 of the RDB/);
   expect(findMisfit({ ...then, versions: [] }, { postgres: [16], rdb: [] }, identify('postgres 16.4'))).toBeNull();
   expect(findMisfit({ ...then, versions: [] }, { postgres: [16], rdb: [] }, identify('postgres 17'))).toMatch(/16/);
+});
+
+const log = ['aof/log.1.base.rdb', 'aof/log.manifest', 'aof/log.1.incr.aof'];
+
+test.each([
+  ['postgres', ['global/pg_control', 'dump.rdb'], ['.']],
+  ['postgres', ['17/docker/global/pg_control', '18/docker/global/pg_control'], ['17/docker', '18/docker']],
+  ['etcd', ['one/member/snap/db'], ['one']],
+  ['mysql', ['data/mysql.ibd', 'not-mysql.ibd'], ['data']],
+  ['rabbitmq', ['global/pg_control'], []],
+  ['redis', ['nodes.conf'], []],
+  ['redis', ['sub/dump.rdb'], ['sub/dump.rdb']],
+  ['redis', ['appendonly.aof'], ['appendonlydir/appendonly.aof']],
+  ['redis', ['dump.rdb', ...log], ['aof/log']],
+  ['redis', [...log, 'dump.rdb'], ['aof/log', 'dump.rdb']],
+  ['redis', ['other/dump.rdb', ...log], ['other/dump.rdb', 'aof/log']],
+])('%s finds its data among %j, oldest first, through %j', (server, paths, lookups) => {
+  const files = paths.map((path, modifiedAt) => ({ path, modifiedAt, isRdb: path.endsWith('.rdb') }));
+  expect(deriveLookups(server, files)).toEqual(lookups);
 });
 
 test('two automatic snapshots of one second get different names', () => {

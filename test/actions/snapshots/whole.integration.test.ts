@@ -232,7 +232,9 @@ test('files that the server would no longer load are refused', { timeout }, asyn
     [{ db, cache: { ...keys, ...(await cache('--dbfilename app.rdb')) } }, 'app.rdb'],
   ] as const) {
     project.write('compose.yaml', { services, volumes: { data: null, keys: null } });
-    expect(await project.paws('snapshot restore a --yes')).toMatchObject(refusal('would start empty', loaded));
+    expect(await project.paws('snapshot restore a --yes')).toMatchObject(
+      refusal('would start without that data', loaded),
+    );
   }
 });
 
