@@ -14,7 +14,7 @@ import { describeStop, isEmptiedBy, say } from './save-plan.ts';
 import { listOwnedVolumes, type Service } from './services.ts';
 import { planStop, type StopPlan } from './stop.ts';
 import { isMemory, type SavedSnapshot, type Source } from './store.ts';
-import { isExcluded, namePlace, nameServerData, type Survey, toOmission } from './survey.ts';
+import { namePlace, nameServerData, type Survey, toOmission } from './survey.ts';
 import { type Formats, findMisfit } from './versions.ts';
 
 /** These snapshots have only the data that a start would overwrite. After a restore, the user must choose how to start. */
@@ -156,7 +156,7 @@ export async function planRestore(
   const survey = addKnownFolders(found, snapshot.sources.filter(({ server }) => server !== undefined).map(nameHere));
   // What the project file leaves out now stays as it is.
   const isWanted = (saved: Source): boolean =>
-    !survey.omitted.some((omission) => omission.name === nameHere(saved) && isExcluded(omission));
+    !survey.omitted.some((omission) => omission.name === nameHere(saved) && omission.isExcluded);
   const wanted = snapshot.sources.filter(isWanted);
   for (const saved of wanted) assertFitsServer(request, saved, nameHere, survey);
 

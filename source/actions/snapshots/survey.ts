@@ -23,6 +23,8 @@ export type Omission = {
   readonly service?: string | undefined;
   /** Set if a snapshot would not be whole without it. */
   readonly remedy?: string;
+  /** The project file leaves it out. */
+  readonly isExcluded?: true;
   /** A stop of the service empties it. */
   readonly isInMemory?: true;
   /** For a server's host folder: what it is if a snapshot shows that it has data. */
@@ -41,8 +43,7 @@ export const namePlace = (path: string, service: string): string => `${path} of 
 export const nameServerData = (service: string): string => `the data of ${service}`;
 
 const hostFolderReason = `on the host, and not listed under ${nameSetting('include')}`;
-const excludedReason = `listed under ${nameSetting('exclude')}`;
-export const isExcluded = ({ why }: Omission): boolean => why === excludedReason;
+const exclusion = { why: `listed under ${nameSetting('exclude')}`, isExcluded: true } as const;
 const toExclude = (name: string): string => `or list ${name} under ${nameSetting('exclude')}`;
 
 type Engine = {
@@ -125,8 +126,8 @@ function applySettings(
     const isListed = findExclusions(settings, expand(use.names)).length > 0;
     if ('left' in use) {
       const { name, service, isInMemory } = use.left;
-      left.push(isListed ? { name, service, why: excludedReason, ...(isInMemory && { isInMemory }) } : use.left);
-    } else if (isListed) left.push(toOmission(use.taken, excludedReason));
+      left.push(isListed ? { name, service, ...exclusion, ...(isInMemory && { isInMemory }) } : use.left);
+    } else if (isListed) left.push({ ...toOmission(use.taken, exclusion.why), ...exclusion });
     else taken.push(use.taken);
   }
 
