@@ -151,10 +151,20 @@ export async function findUnchanged(
     else doubtful[isFile(entry) ? 'files' : 'links'].push(path);
   }
 
-  const liveSums = await readChecksums(shell, live.path, doubtful.files);
-  const savedSums = await readChecksums(shell, saved.path, doubtful.files);
-  const equalFiles = doubtful.files.filter((path) => liveSums.has(path) && liveSums.get(path) === savedSums.get(path));
+  const equalFiles = await selectEqualFiles(shell, live, saved, doubtful.files);
   return unchanged.union(new Set([...equalFiles, ...(await selectEqualLinks(shell, live, saved, doubtful.links))]));
+}
+
+/**
+ * The pipe lets both folders be read at once. `md5sum` works by lines, so a name with a line break counts as changed, and so
+ * does a file that cannot be read.
+ */
+async function selectEqualFiles(shell: VolumeShell, a: Folder, b: Folder, paths: readonly string[]): Promise<string[]> {
+  const plain = paths.filter((path) => !/[\r\n]/.test(path));
+  if (plain.length === 0) return [];
+  const { output } = await shell.run(`cd ${a.path} && ${forPaths(plain, 'md5sum')} | (cd ${b.path} && md5sum -c)`);
+  const lines = new Set(output.split('\n'));
+  return plain.filter((path) => lines.has(`${path}: OK`));
 }
 
 /** A link that cannot be read counts as changed, so the exit code does not matter. */
@@ -174,17 +184,6 @@ export function findShared(a: Listing, b: Listing): ReadonlySet<string> {
     if (looksAlike(entry, other) && (isFolder(entry) || entry.inode === other?.inode)) shared.add(path);
   }
   return shared;
-}
-
-/** Leaves out a name that `md5sum` escapes or breaks into lines. Such a file is copied again. */
-async function readChecksums(
-  shell: VolumeShell,
-  folder: string,
-  paths: readonly string[],
-): Promise<Map<string, string>> {
-  if (paths.length === 0) return new Map();
-  const { output } = await shell.run(`cd ${folder} && ${forPaths(paths, 'md5sum')}`);
-  return new Map(output.split('\n').map((line) => [line.slice(34), line.slice(0, 32)]));
 }
 
 export const areEqual = (a: Listing, b: Listing, unchanged: ReadonlySet<string>): boolean =>
