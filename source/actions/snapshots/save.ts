@@ -6,6 +6,7 @@ import { systemNames } from '../../systems/by-system.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { beginDraft, type Draft } from './copy.ts';
+import { finishBoth } from './finish-both.ts';
 import {
   findOwnContainers,
   findRules,
@@ -116,10 +117,12 @@ export async function saveSnapshot(
   assertAccepted(context, stop?.answer.dangers ?? []);
   const leaders = listLeaders(dependencies);
 
-  return withStore({ ...dependencies, images, sources, signal }, async (store) => {
+  // The servers write while the engine starts the shell.
+  const checkpointed = checkpoint(containers);
+  const saving = withStore({ ...dependencies, images, sources, signal }, async (store) => {
     if (store.undo !== undefined) throw createUnfinishedError(store.undo);
     const saveMemory = createMemorySaver(context, store, containers);
-    await Promise.all([saveMemory(), checkpoint(containers)]);
+    await Promise.all([saveMemory(), checkpointed]);
     const draft = await beginDraft(store, sources);
     // If no file has changed from its copy to its check, then all copies show the instant between the two passes.
     const isStill = async (): Promise<boolean> =>
@@ -144,6 +147,8 @@ export async function saveSnapshot(
     await finish();
     return snapshot;
   });
+  const [saved] = await finishBoth([saving, checkpointed]);
+  return saved;
 }
 
 export const formatRestoreCommand = ({ name }: Pick<SavedSnapshot, 'name'>): string =>
