@@ -1,5 +1,6 @@
 /** Decides whether a server would find the data of a snapshot, or would start without it after an edit of its settings. */
 import { posix } from 'node:path';
+import { dataRulesBySystem } from '../../guard/rules.ts';
 import { isWithinFolder } from '../../platform/storage.ts';
 import type { VolumeShell } from '../../platform/volumes.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
@@ -67,7 +68,9 @@ function listRedisLookups(files: readonly DataFile[]): readonly string[] {
 
 /** Lists each `lookup` with which this kind of server would load one of these files. */
 export function deriveLookups(server: string, files: readonly DataFile[]): readonly string[] {
-  if (server === 'redis') return listRedisLookups(files);
+  // A server that works from its memory loads a file, and the others open a directory.
+  const loadsFile = dataRulesBySystem.entries().some(([name, rules]) => name === server && rules.saveMemory);
+  if (loadsFile) return listRedisLookups(files);
   return (markersByServer[server] ?? []).flatMap((marker) =>
     files
       .filter(({ path }) => `/${path}`.endsWith(`/${marker}`))
