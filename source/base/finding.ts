@@ -46,8 +46,15 @@ export type Finding = {
   readonly isAccepted?: true;
 };
 
+/**
+ * The key of an error's whole text, with its DETAIL and HINT, one part to a line. Only secrets are masked in it, so it may
+ * have values from rows. `JSON.stringify` skips a symbol, which keeps that text out of all that is stored or sent.
+ */
+export const wholeError: unique symbol = Symbol('whole error');
+export type WithWholeError = { readonly [wholeError]?: string | undefined };
+
 /** A redacted log line or error, with the name of the member or container that it comes from. */
-export type Quote = Readonly<{ author: string; text: string }>;
+export type Quote = Readonly<{ author: string; text: string }> & WithWholeError;
 
 /** Identifies a finding from one report to the next, while its text changes. */
 export type FindingId = Pick<Finding, 'code' | 'member' | 'cluster'>;

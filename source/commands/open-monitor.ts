@@ -235,8 +235,13 @@ function createDiscovery(
 /** Registers the variables of the stack's containers, so that their passwords are masked in every log line. */
 async function maskPasswordsOf({ containers }: Topology, all: readonly ContainerDetails[]): Promise<void> {
   const { setStackVariables } = await import('../base/redact/log-redactor.ts');
+  const { listProjectWords } = await import('../platform/container-secrets.ts');
   const ids = new Set(containers.map(({ id }) => id));
-  setStackVariables(all.filter(({ container }) => ids.has(container.id)).map(({ env }) => env));
+  const own = all.filter(({ container }) => ids.has(container.id));
+  setStackVariables(
+    own.map(({ env }) => env),
+    listProjectWords(own),
+  );
 }
 
 /** Logs each change of the verdict. It compares the reasons' codes, because their texts change with every poll. */

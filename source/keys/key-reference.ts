@@ -7,6 +7,7 @@ const scopeTitles: Record<KeyScope, string> = {
   global: 'General',
   list: 'Lists',
   log: 'Logs',
+  entry: 'Log entry',
   sessions: 'Sessions',
   trace: 'Trace',
   finding: 'Cause and fix',

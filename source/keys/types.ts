@@ -11,6 +11,7 @@ export const keyScopes = [
   'global',
   'list',
   'log',
+  'entry',
   'sessions',
   'trace',
   'finding',
@@ -118,11 +119,12 @@ export type HistoryIntent =
 export const simpleLogIntents = [
   'logs', 'log-jump', 'log-follow', 'log-stamps', 'log-wrap', 'log-raw', 'log-ansi', 'log-only', 'log-levels',
   'log-services', 'log-time', 'log-marker', 'log-clear', 'log-mark', 'log-copy', 'log-save', 'toggle', 'all',
+  'log-open', 'log-request', 'log-field', 'log-mute', 'log-unmute',
 ] as const;
 
 export type LogIntent =
-  /** Go to the next (1) or previous (-1) match, show more or less context, or scroll right or left. */
-  | { readonly ui: 'log-hit' | 'log-context' | 'log-shift'; readonly by: 1 | -1 }
+  /** Go to the next (1) or previous (-1) match or error, show more or less context, or scroll right or left. */
+  | { readonly ui: 'log-hit' | 'log-error' | 'log-context' | 'log-shift'; readonly by: 1 | -1 }
   | { readonly ui: (typeof simpleLogIntents)[number] };
 
 export type SessionIntent =

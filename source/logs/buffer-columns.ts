@@ -13,11 +13,11 @@ export type LogColumns = Omit<SharedLogMemory, 'chunks'> & {
   readonly source: Int32Array;
   /** Index into `lineKinds`. */
   readonly kind: Uint8Array;
-  /** 1 if the line continues the multi-line entry of the previous line. */
-  readonly continues: Uint8Array;
+  /** The slot of the first line of the line's entry. */
+  readonly head: Int32Array;
   /** The number of bytes that were truncated from the end of the line. */
   readonly cut: Float64Array;
-  /** Cached log level. 0: not computed yet; 1: no level; 2 or more: index into `logLevels`, plus 2. */
+  /** The cached level of an entry, at its first line. 0: not computed yet; 1: no level; 2 or more: index into `logLevels`, plus 2. */
   readonly level: Uint8Array;
 };
 
@@ -34,12 +34,14 @@ export function createLogColumns(slots: number): LogColumns {
     entryNs: new Int32Array(slots),
     source: new Int32Array(slots),
     kind: new Uint8Array(slots),
-    continues: new Uint8Array(slots),
+    head: new Int32Array(slots),
     cut: new Float64Array(slots),
     level: new Uint8Array(slots),
     chunk: shared(),
     offset: shared(),
     length: shared(),
+    next: shared(),
+    revision: new Float64Array(slots),
     seq: new Float64Array(new SharedArrayBuffer(slots * Float64Array.BYTES_PER_ELEMENT)),
   };
 }

@@ -5,9 +5,8 @@ import {
   readColumnValue,
   type SlotComparator,
 } from './buffer-columns.ts';
-import { createLogLevelCache, type LogLevelCache } from './buffer-levels.ts';
+import { type BufferedEntries, createBufferedEntries } from './buffer-entries.ts';
 import { type ChunkedTextStore, chunkBytes, createChunkedTextStore } from './chunks.ts';
-import { parseLogLevel } from './levels.ts';
 import { createSlotSorter, createSortedSlots, type SlotSorter, type SortedSlots } from './order.ts';
 import { type LogBuffer, type LogBufferBounds, type LogLine, type LogLineId, lineKinds } from './types.ts';
 
@@ -22,13 +21,13 @@ const maxPending = { lines: 8192, bytes: 8_000_000 };
 const noSlots = new Int32Array(0);
 
 /**
- * Creates a buffer of the newest log lines. Each line costs its text plus about 70 bytes, all outside the JavaScript
- * heap, so a flood creates no garbage. `levelOf` parses the log level from a single line.
+ * Creates a buffer of the newest log lines. Each line costs its text plus about 85 bytes, all outside the JavaScript
+ * heap, so a flood creates no garbage.
  */
-export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel): LogBuffer {
-  const store = new LogLineStore(bounds, levelOf);
-  const { columns, isBefore, chunks, order, levels } = store;
-  const { ms, ns, entryMs, source, kind, continues, cut, length, seq } = columns;
+export function createLogBuffer(bounds: LogBufferBounds): LogBuffer {
+  const store = new LogLineStore(bounds);
+  const { columns, isBefore, chunks, order, entries } = store;
+  const { ms, ns, entryMs, source, kind, head, cut, length, seq, next, revision } = columns;
   const contains = (line: LogLineId) => line.seq > 0 && seq[line.slot] === line.seq;
 
   return {
@@ -49,8 +48,9 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
     source: (slot) => readColumnValue(source, slot),
     kind: (slot) => lineKinds[readColumnValue(kind, slot)] ?? 'out',
     cut: (slot) => readColumnValue(cut, slot),
-    continues: (slot) => readColumnValue(continues, slot) === 1,
-    level: levels.levelOf,
+    head: (slot) => readColumnValue(head, slot),
+    entrySlots: (first) => entries.listSlots(first),
+    level: (slot) => entries.levelOf(readColumnValue(head, slot)),
     bytes: chunks.bytes,
     text: chunks.text,
     get counts() {
@@ -60,7 +60,7 @@ export function createLogBuffer(bounds: LogBufferBounds, levelOf = parseLogLevel
       return store.version;
     },
     clear: () => store.clear(),
-    shared: { chunk: columns.chunk, offset: columns.offset, length, seq, chunks: chunks.all },
+    shared: { chunk: columns.chunk, offset: columns.offset, length, seq, next, revision, chunks: chunks.all },
   };
 }
 
@@ -74,7 +74,7 @@ class LogLineStore {
   readonly isBefore: SlotComparator;
   readonly chunks: ChunkedTextStore;
   readonly order: SortedSlots;
-  readonly levels: LogLevelCache;
+  readonly entries: BufferedEntries;
   readonly #bounds: LogBufferBounds;
   readonly #sortSlots: SlotSorter;
 
@@ -95,15 +95,13 @@ class LogLineStore {
   #keptBytes = 0;
   #version = 0;
 
-  constructor(bounds: LogBufferBounds, levelOf: typeof parseLogLevel) {
+  constructor(bounds: LogBufferBounds) {
     const capacity = bounds.lines + maxPending.lines;
     this.columns = createLogColumns(capacity);
     this.isBefore = createSlotComparator(this.columns);
     this.chunks = createChunkedTextStore(this.columns);
     this.order = createSortedSlots(bounds.lines, this.isBefore);
-    this.levels = createLogLevelCache(this.columns, this.order, this.isBefore, (slot) =>
-      levelOf(this.chunks.text(slot)),
-    );
+    this.entries = createBufferedEntries(this.columns, this.chunks.text);
     this.#bounds = bounds;
     this.#sortSlots = createSlotSorter(maxPending.lines, this.isBefore);
     this.#freeSlots = new Int32Array(capacity);
@@ -125,6 +123,7 @@ class LogLineStore {
     this.order.clear();
     this.chunks.clear();
     this.columns.seq.fill(0, 0, this.#firstUnusedSlot);
+    this.columns.revision.fill(0, 0, this.#firstUnusedSlot);
     this.#freeCount = 0;
     this.#firstUnusedSlot = 0;
     this.#pendingCount = 0;
@@ -141,21 +140,18 @@ class LogLineStore {
     const text = line.text.length > chunkBytes ? line.text.subarray(0, chunkBytes) : line.text;
     const slot = this.#allocateSlot();
 
-    const { ms, ns, entryMs, entryNs, source, kind, continues, cut, level, seq } = this.columns;
+    const { ms, ns, entryMs, entryNs, source, kind, cut, seq } = this.columns;
     ms[slot] = line.at.ms;
     ns[slot] = line.at.ns;
     entryMs[slot] = line.entry.ms;
     entryNs[slot] = line.entry.ns;
     source[slot] = line.source;
     kind[slot] = lineKinds.indexOf(line.kind);
-    // `entry` is the time of a multi-line message's first line. On that line, it is the same object as `at`.
-    continues[slot] = line.entry === line.at ? 0 : 1;
     cut[slot] = line.cut + line.text.length - text.length;
-    // The level is computed on first use.
-    level[slot] = 0;
     this.chunks.put(slot, text);
     this.#lastSeq += 1;
     seq[slot] = this.#lastSeq;
+    this.entries.link(slot, line);
 
     this.#pending[this.#pendingCount] = slot;
     this.#pendingCount += 1;
@@ -206,6 +202,8 @@ class LogLineStore {
     let evictedSorted = 0;
     let evictedPending = 0;
     let kept = this.order.size + this.#pendingCount;
+    /** The lines that follow an evicted line in its entry. */
+    const successors: number[] = [];
     let bytes = this.#keptBytes + this.#pendingBytes;
 
     // The sorted lines and the pending ones are each in order, so the oldest line is at the front of one of them.
@@ -218,18 +216,17 @@ class LogLineStore {
       const slot = isOldestPending()
         ? readColumnValue(this.#pending, evictedPending++)
         : this.order.slotAt(evictedSorted++);
-      this.levels.onEvicted(slot);
+      const successor = readColumnValue(this.columns.next, slot);
+      if (successor >= 0) successors.push(successor);
       kept -= 1;
       bytes -= readColumnValue(this.columns.length, slot);
       this.chunks.free(slot);
       this.columns.seq[slot] = 0;
+      this.columns.revision[slot] = 0;
       this.#freeSlots[this.#freeCount++] = slot;
     }
 
-    // The oldest remaining line may continue an evicted message, whose level it must inherit.
-    if (kept === 0) this.levels.onEvictionEnd(null);
-    else if (isOldestPending()) this.levels.onEvictionEnd(readColumnValue(this.#pending, evictedPending));
-    else this.levels.onEvictionEnd(this.order.slotAt(evictedSorted));
+    for (const slot of successors) if (this.columns.seq[slot] !== 0) this.entries.promote(slot);
     this.order.drop(evictedSorted);
     this.#evicted += evictedSorted + evictedPending;
     this.#keptBytes = bytes;

@@ -1,22 +1,14 @@
 /** Finds the error that ended a program. The log's last line is usually only a stack frame or the runtime's version. */
+
 import { sanitizeLine } from '../base/format.ts';
 import { classifyError } from '../systems/advice/client-errors/classify.ts';
-import { parseLogLevel } from './levels.ts';
+import { formatHeadline, readLogEntry, withoutNumbers } from './entry/entry.ts';
+import { groupLogLines } from './entry/grouping.ts';
+import { isErrorLevel, parseLogLevel } from './entry/levels.ts';
+import { isStackFrame, isTracebackLink, isTracebackStart, listExceptions } from './entry/traces.ts';
 
-/** The forms of the line that names an exception. */
-const exceptionPatterns = [
-  // Node.js, Python, Java and .NET: `TypeError: x is null`, possibly after a prefix
-  /^(?:Caused by: | ?---> |Unhandled exception\. |Exception in thread "[^"]*" |Uncaught )?[\w.$:\\]*(?:[Ee]rror|Exception)\b[^:]{0,40}: \S/,
-  /^\w+::[\w:]*Error \(/, // Ruby: `PG::Error (…`
-  /^(?:PHP )?Fatal error: /, // PHP
-  /^panic: /, // Go
-  /panicked at /, // Rust
-  /^\S+:\d+:in .*\([A-Z][\w:]*\)$/, // Ruby: `app.rb:3:in 'run': failed (RuntimeError)`
-];
 /** Matches stack frames (`  at main`, `#0 …`), and what package managers print after a script fails (`npm ERR!`). */
 const ignoredPattern = /^\s+(?:at|from|File) |^#\d+ |^npm (?:ERR!|error)|^error Command failed|ELIFECYCLE|^Traceback/;
-/** Matches the line that Python prints between two chained tracebacks. */
-const chainPattern = /^(?:During handling of the above|The above exception was)/;
 
 /** Takes a log's last lines, oldest first. Returns null if none reports an error. The result is not redacted. */
 export function findLastError(lines: readonly string[]): string | null {
@@ -38,18 +30,72 @@ export function findErrorChain(lines: readonly string[]): readonly string[] {
   return [...new Set(chain.filter((line) => line != null))];
 }
 
+const maxErrorsInRow = 10;
+
+/**
+ * Returns the first of the error messages that were logged in a row up to `error`. A program that gives up says why
+ * first, and then that it gives up. An exception needs no such search.
+ */
+export function findFirstErrorBefore(lines: readonly string[], error: string): string {
+  const texts = lines.map(toText);
+  const index = texts.findLastIndex((line) => line.trim() === error);
+  if (index < 0 || listExceptions(texts).includes(texts[index] ?? '')) return error;
+
+  const heads = toEntries(texts.slice(0, index + 1))
+    .map(([head = '']) => head)
+    .slice(-maxErrorsInRow);
+  const run = heads.slice(
+    heads.findLastIndex((head) => !isErrorLevel(parseLogLevel(head)) || ignoredPattern.test(head)) + 1,
+  );
+  // In a loop of restarts or attempts, the same messages come again.
+  const last = withoutNumbers(run.at(-1) ?? '');
+  const previousEnd = run.slice(0, -1).findLastIndex((head) => withoutNumbers(head) === last);
+  return run.length > 1 && run.at(-1)?.trim() === error ? (run[previousEnd + 1]?.trim() ?? error) : error;
+}
+
+const toEntries = (texts: readonly string[]): readonly (readonly string[])[] =>
+  groupLogLines(texts.map((text) => ({ at: 0, text }))).map((group) => group.map(({ text }) => text));
+
+const maxDetailLines = 8;
+/** From these labels on, a message quotes its statement. */
+const statementPattern = /(?:^|\s)(?:STATEMENT|QUERY|CONTEXT|LINE \d+): |^\[SQL: /;
+const detailName = /(?:^|\.)(detail|hint)$/i;
+
+/**
+ * Takes a line with an error and the lines after it. Returns the error's whole text, and then the lines of its entry that
+ * explain it, such as DETAIL and HINT, but no stack frames. They are not redacted.
+ */
+export function readWholeError(lines: readonly string[]): readonly string[] {
+  const [error = '', ...following] = lines.map(toText);
+  const entry = readLogEntry([lines[0] ?? '']);
+  if (entry.firstLine.format === 'record') {
+    const fields = entry.fields.filter(({ name, value, isJson }) => detailName.test(name) && value !== '' && !isJson);
+    return [
+      formatHeadline(entry) || error,
+      ...fields.map(({ name, value }) => `${detailName.exec(name)?.[1]?.toUpperCase()}: ${value}`),
+    ];
+  }
+
+  const rest = toEntries([error, ...following])[0]?.slice(1) ?? [];
+  const end = rest.findIndex(
+    (line) =>
+      isStackFrame(line) || isTracebackStart(line) || statementPattern.test(line) || listExceptions([line]).length > 0,
+  );
+  const properties = end < 0 ? [] : rest.slice(end).filter((line) => /^\s+(?:detail|hint): ['"`]/.test(line));
+  const details = [...rest.slice(0, end < 0 ? undefined : end), ...properties]
+    .map((line) => line.replace(/^.*?\b(DETAIL|HINT): +/, '$1: ').trim())
+    .filter((line) => /\w/.test(line));
+  return [error.trim(), ...details.slice(0, maxDetailLines)];
+}
+
+/** Does the same for the last of a log's lines that is this error. */
+export function findWholeError(lines: readonly string[], error: string): readonly string[] {
+  const index = lines.findLastIndex((line) => line === error || toText(line).trim() === error);
+  return readWholeError(index < 0 ? [error] : lines.slice(index, index + 40));
+}
+
 /** Shortens and sanitizes a line. A leading tab becomes spaces, so that a stack frame stays indented. */
 const toText = (line: string): string => sanitizeLine(line.slice(0, 2_000).replace(/^\t/, '  '));
-
-/** Returns the lines that name an exception. In Python, that is the first line after the frames, whatever its class. */
-function listExceptions(texts: readonly string[]): readonly string[] {
-  let isInTraceback = false;
-  return texts.filter((line) => {
-    const endsTraceback = isInTraceback && /^[A-Za-z_][\w.]*(?::|$)/.test(line);
-    isInTraceback = line.startsWith('Traceback (') || (isInTraceback && !endsTraceback);
-    return endsTraceback || (exceptionPatterns.some((pattern) => pattern.test(line)) && !ignoredPattern.test(line));
-  });
-}
 
 /**
  * Returns the root cause of chained errors: the last `[cause]:` line in Node.js, or the first exception of the chain in
@@ -59,9 +105,8 @@ function findInnermostError(texts: readonly string[]): string | undefined {
   const nodeCause = texts.map((line) => /^\s+\[cause\]: (.*?)(?: \{)?$/.exec(line)?.[1]).findLast(Boolean);
   if (nodeCause !== undefined) return nodeCause;
 
-  const isChained = (index: number): boolean =>
-    texts.slice(Math.max(0, index - 2), index).some((line) => chainPattern.test(line));
-  const start = texts.findLastIndex((line, index) => line.startsWith('Traceback (') && !isChained(index));
+  const isChained = (index: number): boolean => texts.slice(Math.max(0, index - 2), index).some(isTracebackLink);
+  const start = texts.findLastIndex((line, index) => isTracebackStart(line) && !isChained(index));
   // A single exception is no chain, and so has no separate root cause.
   const [first, second] = start < 0 ? [] : listExceptions(texts.slice(start));
   return second === undefined ? undefined : first;

@@ -1,11 +1,22 @@
 import { createListeners } from '../monitor/store.ts';
 import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
+import { createMuteTest, createSelectorTest } from './entry/selectors.ts';
 import { createLogFinder } from './finder/finder.ts';
 import { isEarlierTimestamp } from './follow/follow-bookmark.ts';
 import { createStackLogFollower, type StackLogFollowerOptions } from './follow/following.ts';
 import { toLogTimestamp } from './follow/following-notes.ts';
+import type { MuteStore } from './mutes.ts';
 import { withoutOwnStatements } from './own-statements.ts';
-import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, StackLogFollower } from './types.ts';
+import { createLogSieve } from './sieve.ts';
+import type {
+  LogBuffer,
+  LogBufferBounds,
+  LogLine,
+  LogPipeline,
+  LogSink,
+  LogTimestamp,
+  StackLogFollower,
+} from './types.ts';
 
 /** Minimum interval between notifications to subscribers. */
 const notifyIntervalMs = 100;
@@ -15,13 +26,15 @@ const linesPerClockCheck = 100;
 
 export type LogPipelineOptions = Pick<StackLogFollowerOptions, 'connect' | 'project' | 'now' | 'after'> & {
   readonly bounds?: LogBufferBounds;
+  /** Without it, mutes last only as long as the pipeline. */
+  readonly muteStore?: MuteStore;
   /** Creates the source of log lines. Default: the engine's containers. */
   readonly follow?: (sink: LogSink) => StackLogFollower;
 };
 
 /** Combines log streams, buffer and search. The engine connection and the search worker are created only when needed. */
 export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
-  const { connect, project, bounds = defaultLogBufferBounds, now, after, follow } = options;
+  const { connect, project, bounds = defaultLogBufferBounds, now, after, follow, muteStore } = options;
   const buffer = createLogBuffer(bounds);
   const finder = createLogFinder(buffer);
   const listeners = createListeners();
@@ -34,7 +47,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
   let notifiedAt = Number.NEGATIVE_INFINITY;
   let cancelNotification: (() => void) | null = null;
   let newestEntry: LogTimestamp = { ms: 0, ns: 0 };
-  let cancelNextLevelSlice: (() => void) | null = null;
+  const levels = createLevelScan(buffer, after);
 
   const notifyListeners = () => {
     cancelNotification = null;
@@ -65,25 +78,13 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     scheduleNotification();
   };
 
-  /** Caches the levels of the lines before `position`, newest first, so that a level filter need not parse them. */
-  const computeLevelsBefore = (position: number) => {
-    cancelNextLevelSlice = null;
-    const until = performance.now() + levelSliceMs;
-    // Evictions between slices shift the positions, so some lines are visited twice, which is cheap.
-    let remaining = Math.min(position, buffer.size);
-    while (remaining > 0 && performance.now() < until) {
-      for (let count = 0; count < linesPerClockCheck && remaining > 0; count += 1) {
-        remaining -= 1;
-        buffer.level(buffer.slotAt(remaining)); // caches the level
-      }
-    }
-    if (remaining > 0) cancelNextLevelSlice = after(1, () => computeLevelsBefore(remaining));
-  };
-
   /** Sorts the new lines into the buffer and passes them to the search. Returns whether the screen needs an update. */
   const settle = () => {
     const newSlots = buffer.settle();
-    if (newSlots.length > 0) finder.test(newSlots);
+    if (newSlots.length > 0) {
+      const heads = newSlots.map(buffer.head);
+      for (const consumer of [finder, focused, muted]) consumer.test(heads);
+    }
     const isNew = hasStatusChanged || buffer.version !== settledVersion;
     needsNotification = false;
     hasStatusChanged = false;
@@ -105,29 +106,66 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
     });
   const unsubscribers = [finder.subscribe(onStatusChange), follower.subscribe(onStatusChange)];
 
+  const sieveOptions = { mask: follower.mask, after, onProgress: onStatusChange };
+  const focused = createLogSieve(buffer, createSelectorTest, sieveOptions);
+  const muted = createLogSieve(buffer, createMuteTest, sieveOptions);
+  muted.set(muteStore?.load() ?? null);
+
   return {
     buffer,
     finder,
     follower,
+    focused,
+    muted,
+    async setMutes(next) {
+      muted.set(next.length === 0 ? null : next);
+      await muteStore?.save(next);
+    },
     mark(text) {
       // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
       const localTime = toLogTimestamp(now());
       const at = isEarlierTimestamp(newestEntry, localTime) ? localTime : nextTimestamp(newestEntry);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
-    findLevels() {
-      if (cancelNextLevelSlice === null) computeLevelsBefore(buffer.size);
-    },
+    findLevels: levels.start,
     settle,
     subscribe: listeners.subscribe,
     close() {
       for (const unsubscribe of unsubscribers) unsubscribe();
       follower.stop();
       finder.close();
+      focused.set(null);
+      muted.set(null);
       listeners.clear();
       cancelNotification?.();
-      cancelNextLevelSlice?.();
+      levels.stop();
     },
+  };
+}
+
+function createLevelScan(buffer: LogBuffer, after: LogPipelineOptions['after']) {
+  let cancelNextLevelSlice: (() => void) | null = null;
+
+  /** Caches the levels of the lines before `position`, newest first, so that a level filter need not parse them. */
+  const computeLevelsBefore = (position: number) => {
+    cancelNextLevelSlice = null;
+    const until = performance.now() + levelSliceMs;
+    // Evictions between slices shift the positions, so some lines are visited twice, which is cheap.
+    let remaining = Math.min(position, buffer.size);
+    while (remaining > 0 && performance.now() < until) {
+      for (let count = 0; count < linesPerClockCheck && remaining > 0; count += 1) {
+        remaining -= 1;
+        buffer.level(buffer.slotAt(remaining)); // caches the level
+      }
+    }
+    if (remaining > 0) cancelNextLevelSlice = after(1, () => computeLevelsBefore(remaining));
+  };
+
+  return {
+    start() {
+      if (cancelNextLevelSlice === null) computeLevelsBefore(buffer.size);
+    },
+    stop: () => cancelNextLevelSlice?.(),
   };
 }
 

@@ -2,7 +2,7 @@
 import { createLineMasker } from '../base/redact/log-redactor.ts';
 import { listSecretTexts } from '../base/redact/printed-secrets.ts';
 import type { ContainerDetails } from '../platform/container.ts';
-import { listContainerSecrets } from '../platform/container-secrets.ts';
+import { listContainerSecrets, listProjectWords } from '../platform/container-secrets.ts';
 import type { LogSink } from './types.ts';
 
 export type LogMasker = {
@@ -14,16 +14,18 @@ export type LogMasker = {
 export function createLogMasker(): LogMasker {
   const added = new WeakSet<ContainerDetails>();
   const secrets = new Set<string>();
+  const words = new Set<string>();
   let maskLine = createLineMasker([]);
 
   return {
     addContainers(containers) {
-      const count = secrets.size;
+      const count = secrets.size + words.size;
       for (const details of containers.filter((container) => !added.has(container))) {
         added.add(details);
+        for (const word of listProjectWords([details])) words.add(word);
         for (const text of listSecretTexts(details.env, listContainerSecrets(details))) secrets.add(text);
       }
-      if (secrets.size > count) maskLine = createLineMasker([...secrets]);
+      if (secrets.size + words.size > count) maskLine = createLineMasker([...secrets], words);
     },
     mask: (line) => maskLine(line),
   };

@@ -1,5 +1,5 @@
 import { createHeap } from './merge-heap.ts';
-import type { LineKind, LogLevel, LogLine, LogSink, LogTimestamp } from './types.ts';
+import type { LineKind, LogLine, LogSink, LogTimestamp } from './types.ts';
 
 /** A log line queued in the merge, with its own copy of the text. */
 export type QueuedLogLine = {
@@ -16,8 +16,6 @@ export type QueuedLogLine = {
   readonly end: number;
   /** Arrival time according to the merge's `clock`. */
   readonly arrivedAt: number;
-  /** Not used by the merge; the consumer may store the level here. */
-  level: LogLevel | null;
 };
 
 export type LogMergerInput = {
@@ -28,7 +26,8 @@ export type LogMergerInput = {
 };
 
 export type LogMergerOptions = {
-  /** Receives the next line. Return false for backpressure, and call `emitReady` to resume. */
+  /** Receives the next line. Return false for backpressure, which takes effect after the entry's last line, and call
+   * `emitReady` to resume. */
   readonly out: (line: QueuedLogLine) => boolean;
   /**
    * How long a live line waits for earlier lines from other sources. While any source is still reading history, a line
@@ -116,7 +115,7 @@ export function createLogMerger({ out, windowMs, limit = 32 * 2 ** 20, clock }: 
       if (queue.lines.length === 0) heap.pop();
       else heap.siftDown();
 
-      if (!out(line)) return false;
+      if (!out(line) && !isContinuation(queue.lines[queue.head])) return false;
     }
     return true;
   }
@@ -197,7 +196,7 @@ function createLineCopier(clock: () => number): (line: LogLine) => QueuedLogLine
     const start = used;
     chunk.set(text, start);
     used += text.length;
-    return { source, kind, at, entry, cut, chunk, start, end: used, arrivedAt: clock(), level: null };
+    return { source, kind, at, entry, cut, chunk, start, end: used, arrivedAt: clock() };
   };
 }
 
@@ -214,6 +213,9 @@ function createQueue(source: number, pause: Queue['pause']): Queue {
     paused: false,
   };
 }
+
+/** `entry` is the timestamp of an entry's first line. On that line, it is the same object as `at`. */
+export const isContinuation = (line: QueuedLogLine | undefined): boolean => line?.entry !== line?.at;
 
 const countLines = ({ lines, head }: Queue): number => lines.length - head;
 

@@ -75,9 +75,11 @@ export type LogBuffer = {
   source(slot: number): number;
   kind(slot: number): LineKind;
   cut(slot: number): number;
-  /** Whether the line continues the multi-line entry of the previous line. */
-  continues(slot: number): boolean;
-  /** The log level, computed on first use. A continuation line has the level of its entry. */
+  /** The slot of the first line of the line's entry, which is called its head. */
+  head(slot: number): number;
+  /** The slots of all lines of the entry that begins at `head`. They have consecutive positions. */
+  entrySlots(head: number): readonly number[];
+  /** The level of the line's entry, computed on first use. */
   level(slot: number): LogLevel | null;
   /** Returns the line's bytes without copying them. They are valid until the next `add` or `settle`. */
   bytes(slot: number): Buffer;
@@ -104,6 +106,10 @@ export type SharedLogMemory = {
   readonly length: Int32Array<SharedArrayBuffer>;
   /** Each slot's sequence number, starting at 1; 0: empty. A slot holds the same line only while this is unchanged. */
   readonly seq: Float64Array<SharedArrayBuffer>;
+  /** The slot of the next line of the same entry, or -1. */
+  readonly next: Int32Array<SharedArrayBuffer>;
+  /** For an entry's first line, the `seq` of its last, so that it changes as the entry grows; else 0. It is not shared. */
+  readonly revision: Float64Array;
   /** The list only grows: unused chunks are reused, never released. */
   readonly chunks: readonly SharedArrayBuffer[];
 };
@@ -114,7 +120,7 @@ export const isHidingSearch = (pattern: string): boolean => pattern.startsWith('
 /** The progress of a search. Searching never blocks: a worker thread tests the lines, newest first. */
 export type LogSearchState = {
   readonly pattern: string;
-  /** Number of matching lines in the buffer, among those tested so far. */
+  /** Number of matching entries in the buffer, among those tested so far. */
   readonly hits: number;
   readonly tested: number;
   readonly total: number;
@@ -128,13 +134,33 @@ export type LogFinder = {
   /** Starts a new search; null ends the search. An all-lowercase pattern is case-insensitive. */
   search(pattern: string | null): void;
   readonly state: LogSearchState | null;
-  matches(slot: number): boolean;
-  /** Queues new lines, as returned by `LogBuffer.settle`, for the current search. */
-  test(slots: Int32Array): void;
+  matches(head: number): boolean;
+  /** Queues the entries that are new or have grown for the current search. */
+  test(heads: Int32Array): void;
   /** The `[from, to)` match ranges in a displayed text. null: not computed yet; subscribers are notified when they are. */
   matchRanges(text: string): readonly (readonly [number, number])[] | null;
   subscribe(listener: () => void): () => void;
   close(): void;
+};
+
+/** A field with its value. If `name` is null, it stands for the message, whatever numbers that has. */
+export type FieldValue = { readonly name: string | null; readonly value: string };
+
+export type EntrySelector =
+  | ({ readonly kind: 'field' } & FieldValue)
+  /** `source` is the log in which the ids were found. */
+  | { readonly kind: 'request'; readonly ids: readonly string[]; readonly source: number };
+
+/** Tells which entries meet a criterion. They are tested a few ms at a time, and fail until then. See sieve.ts. */
+export type LogSieve<Criterion> = {
+  /** Replaces the criterion; with null, no entry passes. The entries around `near` are tested first, and then the newest. */
+  set(criterion: Criterion | null, near?: LogLineId | null): void;
+  /** Queues the entries that are new or have grown. */
+  test(heads: Int32Array): void;
+  readonly criterion: Criterion | null;
+  passes(head: number): boolean;
+  count(): number;
+  readonly isComplete: boolean;
 };
 
 export type LogSourceState = {
@@ -165,6 +191,12 @@ export type LogPipeline = {
   readonly buffer: LogBuffer;
   readonly finder: LogFinder;
   readonly follower: StackLogFollower;
+  /** The entries of one request, or with one field's value. */
+  readonly focused: LogSieve<EntrySelector>;
+  /** The entries that the mutes hide. */
+  readonly muted: LogSieve<readonly FieldValue[]>;
+  /** Applies the mutes at once, and stores them for the project. @throws StackError if they cannot be stored */
+  setMutes(mutes: readonly FieldValue[]): Promise<void>;
   /** Inserts a marker line at the current time. */
   mark(text: string): void;
   /** Precomputes all log levels, a few ms at a time, so that applying a level filter does not block a frame. */

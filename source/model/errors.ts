@@ -1,4 +1,5 @@
 /** The errors that clients meet, from the servers' logs and counters and from the clients' own logs. */
+import type { WithWholeError } from '../base/finding.ts';
 import type { SystemName } from '../base/topology.ts';
 
 /** Why a connection fails, in the order of its steps. `network` is silence or no route; `refused` is a closed port. */
@@ -36,7 +37,7 @@ export type ErrorOutcome = {
 };
 
 /** All occurrences of one error. Its texts are redacted, and are those of the last occurrence. */
-export type ErrorRow = {
+export type ErrorRow = WithWholeError & {
   readonly kind: ErrorKind;
   /** The system whose protocol the client speaks: PostgreSQL or Redis. Null if the text does not tell. */
   readonly protocol: SystemName | null;

@@ -1,5 +1,5 @@
 /** Quotes other programs in a finding. Each quote is kept as data too, so that no code takes the shown line apart. */
-import type { Finding, Quote } from '../base/finding.ts';
+import { type Finding, type Quote, type WithWholeError, wholeError } from '../base/finding.ts';
 
 export type { Quote } from '../base/finding.ts';
 
@@ -18,3 +18,14 @@ export const cite = (...quotes: readonly Quote[]): Citation => ({
 /** Returns what a line of a finding's evidence or context quotes; undefined if the line is in our own words. */
 export const findQuoteIn = (line: string | undefined, { quotes }: Pick<Finding, 'quotes'>): Quote | undefined =>
   quotes?.find(({ author, text }) => line?.endsWith(text) && line.includes(author));
+
+/** Returns the property that keeps an error's whole text, unless that says no more than the stored `text`. */
+export const keepWhole = (text: string, whole: string | undefined): WithWholeError =>
+  whole === undefined || whole === text ? {} : { [wholeError]: whole };
+
+/** Returns a line of a finding's evidence or context for the user's own terminal. It may have line breaks. */
+export function showWhole(line: string, finding: Pick<Finding, 'quotes'>): string {
+  const quote = findQuoteIn(line, finding);
+  const whole = quote?.[wholeError];
+  return quote === undefined || whole === undefined ? line : line.slice(0, line.length - quote.text.length) + whole;
+}

@@ -1,11 +1,12 @@
 /** What a container does for its users. Observations are stored in recordings, so they hold no secrets. */
+import type { WithWholeError, wholeError } from '../base/finding.ts';
 import type { WatchedListeners } from '../platform/socket-watch.ts';
 
 /** A `running` service serves no port, or its ports could not be checked. */
 export type ServiceState = 'starting' | 'serving' | 'running' | 'finished' | 'stopped' | 'failing';
 
 /** What the end of a log says about the program's present attempt to run. */
-export type LogSigns = {
+export type LogSigns = WithWholeError & {
   /**
    * `starting`: a build or a restart was logged. `booting`: a vaguer sign of a start. `crashed`: a file watcher, such as
    * nodemon, has reported a crash. `error`: an error was logged, which the program may have survived.
@@ -61,5 +62,5 @@ export type ServiceObservation = {
   /** The last exits, the latest last. */
   readonly exits: readonly ServiceExit[];
   /** How the log ended before the last exit. */
-  readonly lastWords: Pick<LogSigns, 'error'> | null;
+  readonly lastWords: Pick<LogSigns, 'error' | typeof wholeError> | null;
 };

@@ -1,6 +1,7 @@
 /** Builds the report's rows and findings for containers, including those that the engine failed to inspect. */
 
 import { omitNullish } from '../base/fields.ts';
+import { wholeError } from '../base/finding.ts';
 import { formatDuration, formatList, sanitizeLine } from '../base/format.ts';
 import { emptyReading } from '../base/reading.ts';
 import { displayName } from '../base/replicas.ts';
@@ -10,7 +11,7 @@ import type { ServiceWatch } from '../model/compose-watch.ts';
 import type { Finding } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
 import { adviseIfMissing, rowErrorFields } from '../model/presence.ts';
-import { type Citation, cite } from '../model/quotes.ts';
+import { type Citation, cite, keepWhole } from '../model/quotes.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { ServiceState } from '../model/service.ts';
 import type { InspectionFailure, Snapshot } from '../model/snapshot.ts';
@@ -105,18 +106,30 @@ function toReasons(remarks: readonly Remark[], snapshot: Snapshot): readonly Fin
 
     const labels = group.map(({ container }) => formatContainerLabel(container));
     const text = sanitizeLine(`each of ${labels.length} containers (${formatList(labels)}) ${first.text}`);
-    return { ...createReason(first.code, first.level, null, text, first.fix), ...quoteError(first), members: labels };
+    return {
+      ...createReason(first.code, first.level, null, text, first.fix),
+      ...quoteError(first, snapshot),
+      members: labels,
+    };
   });
 }
 
 function toReason(remark: Remark, snapshot: Snapshot): Finding {
   const { code, level, text, container, fix = adviseOnContainer(container, snapshot) } = remark;
   const label = formatContainerLabel(container);
-  return { ...createReason(code, level, label, sanitizeLine(`${label} ${text}`), fix), ...quoteError(remark) };
+  return {
+    ...createReason(code, level, label, sanitizeLine(`${label} ${text}`), fix),
+    ...quoteError(remark, snapshot),
+  };
 }
 
-const quoteError = ({ container, loggedError }: Remark): Partial<Citation> =>
-  loggedError ? cite({ author: formatContainerLabel(container), text: sanitizeLine(loggedError) }) : {};
+function quoteError({ container, loggedError }: Remark, snapshot: Snapshot): Partial<Citation> {
+  if (!loggedError) return {};
+  const observed = snapshot.evidence?.services?.find(({ id }) => id === container.id);
+  const whole = [observed?.log, observed?.lastWords].find((signs) => signs?.error === loggedError)?.[wholeError];
+  const text = sanitizeLine(loggedError);
+  return cite({ author: formatContainerLabel(container), text, ...keepWhole(text, whole) });
+}
 
 function adviseOnContainer(container: SnapshotContainer, snapshot: Snapshot): string | undefined {
   if (!container.isJob || container.state !== 'exited') return adviseIfMissing(container, snapshot);

@@ -53,6 +53,7 @@ function OpenPage({ layer, model }: OpenLayerProps<PageLayer | undefined>) {
     case 'session':
       return <SessionDetails layer={layer} />;
     case 'log':
+    case 'log-entry':
       return logs && <logs.Page layer={layer} {...shown} now={model.clock ?? now} logs={logs.logs} />;
     default:
       return trace?.renderPage(layer, state.isPaused);

@@ -16,7 +16,7 @@ import type { SessionView } from '../systems/contract/sessions.ts';
 import type { SortableColumn, SortOrder } from '../text/table.ts';
 import type { ActionLayer, MenuEntry, RowTarget } from './actions/action-types.ts';
 import { featureAvailability, noUiDependencies } from './dependencies.ts';
-import type { LogDialogLayer, LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
+import type { LogDialogLayer, LogDisplayOptions, LogEntryLayer, LogLayer, LogLayout } from './logs/log-types.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/session-types.ts';
 import type { TraceLayer, TraceLayout, TraceListLayer } from './trace/types.ts';
 
@@ -34,6 +34,7 @@ export type Layer =
   | Readonly<{ kind: 'project-command'; command: ProjectCommand; target: RowTarget; top: number }>
   | DrillLayer
   | LogLayer
+  | LogEntryLayer
   | LogDialogLayer
   | ActionLayer
   | TraceLayer
@@ -59,6 +60,7 @@ const pageKinds = [
   'sessions',
   'session',
   'log',
+  'log-entry',
   'trace',
   'trace-row',
   'trace-cut',
@@ -206,6 +208,8 @@ export type ScreenLayout = {
   readonly commands: readonly KeyIntent[];
   /** Layout of the open log, even if a dialog covers it. */
   readonly log: LogLayout | null;
+  /** For each row of an opened log entry, the index of the line that it is part of. */
+  readonly entryLineOfRow?: readonly number[];
   readonly trace?: TraceLayout;
   /** The services that a log can show, in menu order. */
   readonly services: readonly string[];

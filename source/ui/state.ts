@@ -25,6 +25,7 @@ import {
 import {
   acceptLogFilterMenu,
   applyLogSearch,
+  leaveLogFocus,
   moveInLog,
   pauseFollowing,
   withoutLogMessage,
@@ -145,8 +146,8 @@ export const isChangingStack = ({ drill, action }: Pick<ScreenLayout, 'drill' | 
   drill === 'running' || action === 'running';
 
 /**
- * Handles Esc, which undoes the first of these that applies: typing, the filter or search, the pause, the top layer,
- * marks, the zoom, the focus on the topology or an activity pane, and the log pane's restriction to the selected row.
+ * Handles Esc, which undoes the first of these that applies: typing, the filter or search, the pause, a log's focus, the
+ * top layer, marks, the zoom, the focus on the topology or an activity pane, and the log pane's restriction to the selected row.
  */
 function goBack(state: UiState, layout: ScreenLayout): UiState {
   const topLayer = state.layers.at(-1);
@@ -159,6 +160,7 @@ function goBack(state: UiState, layout: ScreenLayout): UiState {
   if (topLayer?.kind === 'drill') return closeDrillScreen(state, layout);
   if (topLayer?.kind === 'log' && topLayer.marked.length > 0)
     return replaceTopLayer(state, { ...topLayer, marked: [] });
+  if (topLayer?.kind === 'log' && topLayer.focus !== null) return leaveLogFocus(state, topLayer.focus);
   if (topLayer !== undefined) return closeTopLayer(state);
   if (markedRowKeys(state).length > 0) return clearRowMarks(state);
   if (state.zoomed) return { ...state, zoomed: false };

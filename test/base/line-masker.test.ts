@@ -93,3 +93,27 @@ test('each of 30,000 fields of a line is masked', () => {
   const line = (secret: string): string => JSON.stringify(Array(3e4).fill({ argv: ['--token', secret], pin: secret }));
   expect(mask(line('hush'))).not.toContain('hush');
 });
+
+const maskOrdinary = createLineMasker(['unleash', 'tulipfield'], new Set(['unleash']));
+
+test.each([
+  '    at run (/unleash/node_modules/unleash-server/dist/app.js:1:2)',
+  'unleash-web-1 pulled unleashorg/unleash-server',
+  'starting unleash on port 4242',
+  'FATAL:  password authentication failed for user "unleash"',
+  '{"name":"unleash","path":"/unleash/api"}',
+])('a password that is a word of the project stays in %j', (line) => expect(maskOrdinary(line)).toBe(line));
+
+test.each([
+  'open postgres://app:«unleash»@db/unleash',
+  'app:«unleash»@db refused',
+  'connecting to unleash with password «unleash»',
+  'the password is "«unleash»".',
+  'POSTGRES_PASSWORD=«unleash»',
+  'sent AUTH default «unleash»',
+  'login admin:«unleash»',
+  '{"name":"unleash","password":"«unleash»"}',
+  'any other password is masked in /srv/«tulipfield»/app too',
+])('it is masked as a credential in %j', (line) => {
+  expect(maskOrdinary(line.replace(/[«»]/g, ''))).toBe(line.replace(/«.*?»/g, '***'));
+});

@@ -2,19 +2,12 @@ import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { createLogBuffer } from '../../source/logs/buffer.ts';
-import {
-  type LogBuffer,
-  type LogBufferBounds,
-  type LogLevel,
-  type LogLine,
-  lineKinds,
-  logLevels,
-} from '../../source/logs/types.ts';
+import { parseLogLevel } from '../../source/logs/entry/levels.ts';
+import { type LogBuffer, type LogBufferBounds, type LogLine, lineKinds, logLevels } from '../../source/logs/types.ts';
 
-/** A line in the model. `inherited` is the level passed to an entry's oldest remaining line when its first was evicted. */
-type Kept = LogLine & { readonly seq: number; readonly body: string; inherited?: LogLevel | null };
+/** A line in the model. `first` is its entry's first line, which may have been evicted; null on that line itself. */
+type Kept = LogLine & { readonly seq: number; readonly body: string; readonly first: Kept | null };
 
-const levelOf = (text: string): LogLevel | null => logLevels.find((level) => text.startsWith(level)) ?? null;
 const byOrder = (a: Kept, b: Kept) =>
   a.entry.ms - b.entry.ms || a.entry.ns - b.entry.ns || a.source - b.source || a.seq - b.seq;
 const sameEntry = (a: Kept, b: Kept) => a.entry.ms === b.entry.ms && a.entry.ns === b.entry.ns && a.source === b.source;
@@ -27,17 +20,17 @@ function createModel(bounds: LogBufferBounds) {
   let seq = 0;
   let added = 0;
   let lost = 0;
-  const levelAt = (all: readonly Kept[], position: number): LogLevel | null => {
-    const line = all[position] as Kept;
-    if (!continuing(line)) return levelOf(line.body);
-    if (line.inherited !== undefined) return line.inherited;
-    const previous = all[position - 1];
-    return previous !== undefined && sameEntry(previous, line) ? levelAt(all, position - 1) : null;
-  };
+  const lastByStream = new Map<string, Kept>();
   return {
     add(line: LogLine) {
       seq += 1;
-      waiting.push({ ...line, seq, body: Buffer.from(line.text).toString() });
+      const stream = `${line.source} ${line.kind}`;
+      const last = [...lines, ...waiting].find((other) => other === lastByStream.get(stream));
+      const kept = { ...line, seq, body: Buffer.from(line.text).toString(), first: null };
+      const isLinked = last !== undefined && continuing(line) && sameEntry(last, kept);
+      const linked = isLinked ? { ...kept, first: last.first ?? last } : kept;
+      lastByStream.set(stream, linked);
+      waiting.push(linked);
     },
     settle(): number[] {
       const all = [...lines, ...waiting].sort(byOrder);
@@ -47,10 +40,6 @@ function createModel(bounds: LogBufferBounds) {
         bytes -= (all[drop] as Kept).text.length;
         drop += 1;
       }
-      const oldest = all[drop];
-      const last = all[drop - 1];
-      if (oldest !== undefined && last !== undefined && continuing(oldest) && sameEntry(oldest, last))
-        oldest.inherited = levelAt(all, drop - 1);
       lines = all.slice(drop);
       added += waiting.length;
       lost += drop;
@@ -67,7 +56,8 @@ function createModel(bounds: LogBufferBounds) {
     get lines() {
       return lines;
     },
-    level: (position: number) => levelAt(lines, position),
+    level: (position: number) => parseLogLevel((lines[position]?.first ?? lines[position])?.body ?? ''),
+    entryOf: (line: Kept) => lines.filter((other) => (other.first ?? other) === (line.first ?? line)),
     get counts() {
       return { added, lost, keptBytes: lines.reduce((sum, line) => sum + line.text.length, 0) };
     },
@@ -101,7 +91,7 @@ const lineOf = (longest: number) =>
         ...line,
         at,
         entry: of ?? at,
-        text: Buffer.from(`${level}${rest}${'x'.repeat(longer)}`),
+        text: Buffer.from(`${of === null ? level : ''}: ${rest}${'x'.repeat(longer)}`),
       }),
     );
 const stepOf = (longest: number) =>
@@ -114,7 +104,7 @@ const stepOf = (longest: number) =>
 
 /** The checks of each line run very often, so they use `assert`, which costs a fraction of `expect`. */
 function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 'settle' | 'clear' | 'levels')[]) {
-  const buffer = createLogBuffer(bounds, levelOf);
+  const buffer = createLogBuffer(bounds);
   const model = createModel(bounds);
   let gone: { slot: number; seq: number }[] = [];
   for (const step of [...steps, 'settle' as const]) {
@@ -159,7 +149,10 @@ function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 's
           [buffer.source(slot), buffer.kind(slot), buffer.cut(slot)],
           [line.source, line.kind, line.cut],
         );
-        assert.equal(buffer.continues(slot), continuing(line));
+        assert.deepEqual(
+          seqsOf(buffer, Int32Array.from(buffer.entrySlots(buffer.head(slot)))),
+          model.entryOf(line).map(({ seq }) => seq),
+        );
         if (position % 2 === 0) assert.equal(buffer.level(slot), model.level(position));
       }
     for (const ms of [999, 1002, 1003.5, 1005, 1006])
@@ -172,7 +165,7 @@ test('an eviction that empties the buffer passes no level on to later lines', ()
     ({ source: 0, kind: 'out', cut: 0, at: { ms, ns: 0 }, entry: { ms, ns: 0 }, text: Buffer.from(text) }) as const;
   const start = continuation('    ', 1005);
   const tooLong = [{ ...start, entry: start.at }, continuation('xxxxx', 1005)];
-  check({ lines: 1, bytes: 4 }, [tooLong, 'settle', [continuation('info', 1000)]]);
+  check({ lines: 1, bytes: 4 }, [tooLong, 'settle', [continuation('x', 1000)]]);
 });
 
 test('lines stay sorted for any sequence of arrivals and evictions', async () => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entry/grouping.ts';
 import type { LogTimestamp } from '../../source/logs/types.ts';
 
 /** A line as `docker logs --timestamps` prints it. */

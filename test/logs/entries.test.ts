@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entry/grouping.ts';
 import { entriesOf, loadStampedLines, simultaneousLines } from './entries-fixture.ts';
 
 /** Summarizes each multi-line entry: its line count and the start of its first and last lines. */
@@ -125,7 +125,7 @@ created by main.start
 
 test('the first line, and any line more than a second after the previous one, starts a new entry', () => {
   const entryOf = createMultilineEntryTracker();
-  const line = Buffer.from('  indented');
+  const line = Buffer.from('\tindented');
   const moments = [0, 900, 1800, 2801, 2802].map((ms) => ({ ms, ns: 0 }));
   expect(moments.map((at) => moments.indexOf(entryOf(line, at)))).toEqual([0, 0, 0, 3, 3]);
 });

@@ -2,9 +2,11 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sanitizeLine } from '../../source/base/format.ts';
 import { parseAnsiSpans, stripEscapeSequences } from '../../source/logs/ansi.ts';
-import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
-import { parseLogLevel } from '../../source/logs/levels.ts';
-import { parseLogLine } from '../../source/logs/parse-line.ts';
+import { readLogEntry } from '../../source/logs/entry/entry.ts';
+import { parseFirstLine } from '../../source/logs/entry/first-line.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entry/grouping.ts';
+import { parseLogLevel } from '../../source/logs/entry/levels.ts';
+import { summarizeEntry } from '../../source/logs/entry/summary.ts';
 import { sanitizeForTerminal, toSanitizedSpans } from '../../source/logs/sanitize.ts';
 import { logLevels } from '../../source/logs/types.ts';
 import { codePointsWidth, widthOf } from '../../source/text/text.ts';
@@ -151,9 +153,10 @@ test('any line yields a known level or none, and parsing loses no message text',
     fc.property(head, lines, (beginning, rest) => {
       const line = beginning + rest;
       expect([...logLevels, null]).toContain(parseLogLevel(line));
-      const { message, format, level } = parseLogLine(line);
+      const { message, format, level } = parseFirstLine(line);
       expect([...logLevels, null]).toContain(level);
-      if (format === 'text') expect(line.endsWith(message)).toBe(true);
+      if (format === 'text')
+        expect([line, stripEscapeSequences(line)].some((text) => text.includes(message))).toBe(true);
     }),
     { numRuns: 3000 },
   );
@@ -168,12 +171,12 @@ test('JSON lines are parsed to the same values as by JSON.parse', async () => {
   });
   await fc.assert(
     fc.property(objects, key, (object, message) => {
-      const { fields, format, message: parsed } = parseLogLine(JSON.stringify({ ...object, msg: message }));
-      expect({ format, parsed }).toEqual({ format: 'json', parsed: message });
+      const { fields, format, message: parsed } = parseFirstLine(JSON.stringify({ ...object, msg: message }));
+      expect({ format, parsed }).toEqual({ format: 'record', parsed: message });
       const values = Object.entries(object).map(([, value]) =>
         typeof value === 'string' ? value : JSON.stringify(value),
       );
-      expect(fields.map(([, value]) => value)).toEqual(values);
+      expect(fields.map(({ value }) => value)).toEqual(values);
     }),
   );
 });
@@ -234,7 +237,8 @@ test.each(Object.entries(pathologicalInputs))('a 1 MB line of %s is processed in
   const of = (length: number) => `{"a":"\x1b[${unit.repeat(length / unit.length)}`;
   const works: ((line: string) => unknown)[] = [
     parseLogLevel,
-    parseLogLine,
+    (line) => summarizeEntry(readLogEntry([line])),
+    (line) => summarizeEntry(readLogEntry([line.slice(8), line.slice(8)])),
     stripEscapeSequences,
     (line) => toSanitizedSpans(line, true),
   ];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseLogLevel } from '../../source/logs/levels.ts';
+import { parseLogLevel } from '../../source/logs/entry/levels.ts';
 import { loadStampedLines } from './entries-fixture.ts';
 
 /** Counts a fixture's lines by level. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ServiceLog } from '../../source/evidence/services/service-log.ts';
-import { createMultilineEntryTracker } from '../../source/logs/entries.ts';
+import { createMultilineEntryTracker } from '../../source/logs/entry/grouping.ts';
 import { withoutOwnStatements } from '../../source/logs/own-statements.ts';
 import type { FollowedLog } from '../../source/monitor/types.ts';
 import { containerWith } from '../platform/containers.ts';
@@ -34,5 +34,7 @@ test("the overview's pane hides the same lines", () => {
   const container = { ...containerWith({}).container, role: 'postgres' } as const;
   const source = { lines: texts.map((text, at) => ({ at, text })), skewMs: 0 } as unknown as FollowedLog;
   const log = new ServiceLog({ container, source, redact: (text) => text, onChange() {} });
-  expect(log.listLast(5, Infinity).map(({ text }) => text)).toEqual(theirs.join('\n').split('\n'));
+  expect(log.listLast(5, Infinity).flatMap(({ lines }) => lines.map(({ text }) => text))).toEqual(
+    theirs.join('\n').split('\n'),
+  );
 });

@@ -9,16 +9,21 @@ import { listStackPasswords, type Variables } from './variable-secrets.ts';
 const mask = '***';
 
 let stackVariables: readonly Variables[] = [];
+let stackWords: ReadonlySet<string> = new Set();
 let findStackSecrets: (line: string) => readonly Span[] = () => [];
 
-/** Makes every redactor also mask the passwords in `envs`, because one container may print another's password. */
-export function setStackVariables(envs: readonly Variables[]): void {
+/**
+ * Makes every redactor also mask the passwords in `envs`, because one container may print another's password. A password
+ * that is one of the `projectWords` is masked only where it stands as a credential.
+ */
+export function setStackVariables(envs: readonly Variables[], projectWords: ReadonlySet<string> = new Set()): void {
   // Most discoveries find the same containers again.
   if (envs.length === stackVariables.length && envs.every((env, index) => env === stackVariables[index])) return;
   stackVariables = envs;
+  stackWords = projectWords;
   let find: typeof findStackSecrets | undefined;
   findStackSecrets = (line) => {
-    find ??= createSecretFinder(listSecretTexts({}, listStackPasswords(envs)));
+    find ??= createSecretFinder(listSecretTexts({}, listStackPasswords(envs)), projectWords);
     return find(line);
   };
 }
@@ -32,7 +37,7 @@ export function createLogRedactor(env: Variables, knownSecrets: Iterable<string>
   // Most redactors never get a line.
   let findKnownSecrets: typeof findStackSecrets | undefined;
   return (line) => {
-    findKnownSecrets ??= createSecretFinder(listSecretTexts(env, known));
+    findKnownSecrets ??= createSecretFinder(listSecretTexts(env, known), stackWords);
     const text = redactLoggedSql(line);
     // All searches see the same text, because masking one secret could hide the name that gives away another.
     return maskSpans(text, [...findKnownSecrets(text), ...findStackSecrets(text), ...findSecrets(text)], mask);
@@ -49,8 +54,11 @@ const disguisingEscape = /\\[^"]/;
  * as a redactor, but keeps JSON valid, and keeps the values of SQL that mentions no secret. A line without a secret is
  * returned as it is, and one with a secret loses its colours.
  */
-export function createLineMasker(secretTexts: readonly string[]): (line: string) => string {
-  const findKnownSecrets = createSecretFinder(secretTexts);
+export function createLineMasker(
+  secretTexts: readonly string[],
+  projectWords?: ReadonlySet<string>,
+): (line: string) => string {
+  const findKnownSecrets = createSecretFinder(secretTexts, projectWords);
 
   function maskText(line: string, known: readonly Span[]): string {
     const text = redactSecretSql(line);

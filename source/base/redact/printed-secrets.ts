@@ -18,11 +18,34 @@ export function listSecretTexts(env: Variables, knownSecrets: Iterable<string>):
 
 const noSpans: readonly Span[] = [];
 
-export function createSecretFinder(texts: readonly string[]): (line: string) => readonly Span[] {
+/**
+ * A secret that is one of the `projectWords` is found only where it stands as a credential. Masking it in every path and
+ * name would make the log unreadable, and the gaps would give it away.
+ */
+export function createSecretFinder(
+  texts: readonly string[],
+  projectWords: ReadonlySet<string> = new Set(),
+): (line: string) => readonly Span[] {
   if (texts.length === 0) return () => noSpans;
   // One search rules out most lines, however many secrets there are.
   const beginnings = new RegExp(texts.map((text) => RegExp.escape(text.slice(0, 16))).join('|'));
-  return (line) => (beginnings.test(line) ? findOccurrences(line, texts) : noSpans);
+  const isSecretAt = (line: string, span: Span): boolean =>
+    !projectWords.has(line.slice(span.start, span.end).toLowerCase()) || standsAsCredential(line, span);
+  return (line) =>
+    beginnings.test(line) ? findOccurrences(line, texts).filter((span) => isSecretAt(line, span)) : noSpans;
+}
+
+/** Matches what announces a password in a sentence or a command: `password is "`, `AUTH ann ` or `-p`. */
+const credentialLead =
+  /(?:(?:pass(?:word|wd|phrase)?|pwd?|secret|token|key|credentials?|identified by)(?: (?:is|was|of|to))?[\s"'`=:>(\\]{1,6}|\bauth["', ]{1,4}(?:\S+ )?|(?:^|\s)-[pPaw] ?)$/i;
+
+function standsAsCredential(line: string, { start, end }: Span): boolean {
+  const before = line.slice(Math.max(0, start - 60), start);
+  const after = line.slice(end, end + 2);
+  // `USER:PASSWORD@HOST`, and Oracle's `USER/PASSWORD@HOST`
+  if (after.startsWith('@')) return /:$|(?:^|[\s:])\w+\/$/.test(before);
+  if (/^(?:[\w/-]|\.\w)/.test(after)) return false;
+  return /\w:$/.test(before) || credentialLead.test(before);
 }
 
 /** Lists the ways to print a whole secret: line by line, in JSON, in a URL, and decoded from a URL. */

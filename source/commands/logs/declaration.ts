@@ -17,15 +17,18 @@ import { parseLevel, parseTail, since } from './logs-flags.ts';
 const logsFlags = {
   since,
   tail: optional('N', 'read only the last N lines of each service, counted before filtering', parseTail),
-  grep: text('RE', 'show lines that match this regular expression (case-insensitive if it is all lowercase)'),
-  exclude: text('RE', 'hide lines that match this regular expression'),
+  grep: text(
+    'RE',
+    'show entries that match this regular expression or FIELD=VALUE (case-insensitive if it is all lowercase)',
+  ),
+  exclude: text('RE', 'hide entries that match this regular expression'),
   // Without a number, this is kubectl's flag.
   context: {
-    ...integer('N', 'show this many lines around each --grep match', { default: 0, min: 0, max: 1_000 }),
+    ...integer('N', 'show this many entries around each --grep match', { default: 0, min: 0, max: 1_000 }),
     claims: /^-?[\d.]+$/,
   },
   level: {
-    ...optional('L', `show only lines at or above this level: ${logLevels.join(', ')}`, parseLevel),
+    ...optional('L', `show only entries at or above this level: ${logLevels.join(', ')}`, parseLevel),
     completion: logLevels,
   },
   follow: toggle('print the existing lines and exit', { default: true, short: 'f' }),

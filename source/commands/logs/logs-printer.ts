@@ -1,6 +1,13 @@
-import { createLogMerger, type LogMerger, type LogMergerInput, type QueuedLogLine } from '../../logs/merge.ts';
-import type { LogLevel, LogSink } from '../../logs/types.ts';
-import type { LogLineFilter } from './logs-filter.ts';
+import {
+  createLogMerger,
+  isContinuation,
+  type LogMerger,
+  type LogMergerInput,
+  type QueuedLogLine,
+} from '../../logs/merge.ts';
+import type { LogSink } from '../../logs/types.ts';
+import { appendLine, type QueuedEntry } from './logs-entries.ts';
+import type { LogEntryFilter } from './logs-filter.ts';
 import type { PipeWriter } from './logs-output.ts';
 import type { LogFormatter } from './logs-text.ts';
 
@@ -19,10 +26,10 @@ export type LogPrinter = {
 };
 
 export type LogPrinterOptions = {
-  readonly selection: LogLineFilter;
+  readonly selection: LogEntryFilter;
   readonly format: LogFormatter;
-  /** Returns the log level of each line, called in output order; null if levels are not needed. */
-  readonly levelOf: ((line: QueuedLogLine) => LogLevel | null) | null;
+  /** Sets the level of each entry, called in output order; null if levels are not needed. */
+  readonly readLevel: ((entry: QueuedEntry) => void) | null;
   readonly output: PipeWriter;
   /** Pauses or resumes a source (backpressure). */
   readonly setPaused: (source: number, isPaused: boolean) => void;
@@ -44,10 +51,10 @@ const maxPendingBytes = 2 * 2 ** 20;
  * are written in order.
  */
 export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
-  const { selection, format, levelOf, output, setPaused, onError } = options;
+  const { selection, format, readLevel, output, setPaused, onError } = options;
   const inputs = new Map<number, LogMergerInput>();
   const merger: LogMerger = createLogMerger({ out: addToBatch, windowMs, clock: () => performance.now() });
-  let batch: QueuedLogLine[] = [];
+  let batch: QueuedEntry[] = [];
   let batchSize = 0;
 
   /** Bytes that have been batched but not printed yet. */
@@ -60,10 +67,10 @@ export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
 
   /** Returns whether there is room for more lines. */
   function addToBatch(line: QueuedLogLine): boolean {
-    if (levelOf !== null) line.level = levelOf(line);
-    batch.push(line);
+    // A batch ends only between two entries.
+    if (batchSize >= maxBatchBytes && !isContinuation(line)) printBatch();
+    appendLine(batch, line);
     batchSize += line.end - line.start + lineOverheadBytes;
-    if (batchSize >= maxBatchBytes) printBatch();
     return pendingBytes + batchSize < maxPendingBytes;
   }
 
@@ -71,6 +78,7 @@ export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
     if (batch.length === 0) return;
 
     const bytes = batchSize;
+    if (readLevel !== null) for (const entry of batch) readLevel(entry);
     const selected = selection.select(batch);
     batch = [];
     batchSize = 0;
@@ -78,9 +86,9 @@ export function createLogPrinter(options: LogPrinterOptions): LogPrinter {
 
     const previousBatch = printed;
     printed = (async () => {
-      const lines = await selected;
+      const entries = await selected;
       await previousBatch;
-      if (lines.length > 0) await output.write(format(lines));
+      if (entries.length > 0) await output.write(format(entries));
       pendingBytes -= bytes;
       if (merger.size > 0) schedule();
     })();

@@ -1,5 +1,6 @@
 import { setCancellableTimeout } from '../../base/wait.ts';
 import { createLogPipeline } from '../../logs/logs.ts';
+import { createMuteStore } from '../../logs/mutes.ts';
 import type { LogPipeline } from '../../logs/types.ts';
 import type { ScreenFlags } from '../flags.ts';
 
@@ -16,6 +17,7 @@ export function createScreenLogPipeline(
     },
     project,
     bounds: { lines: logLines, bytes: logBytes },
+    muteStore: createMuteStore(env, project),
     now: Date.now,
     after: setCancellableTimeout,
   });

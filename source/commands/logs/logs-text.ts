@@ -1,18 +1,19 @@
-import { displayWidth } from '../../base/format.ts';
+import { displayWidth, formatTimeOfDay } from '../../base/format.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { formatLogTimestamp } from '../../logs/archive/archive-format.ts';
-import { toJsonLogLine } from '../../logs/json-line.ts';
+import { readLogEntry } from '../../logs/entry/entry.ts';
+import { summarizeEntry } from '../../logs/entry/summary.ts';
+import { classifyTraceLines, type TraceLineKind } from '../../logs/entry/traces.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
-import { parseLogLine } from '../../logs/parse-line.ts';
 import { toSanitizedSpans } from '../../logs/sanitize.ts';
 import { formatLogSourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
 import { assignServiceColours, type ServiceColour, serviceColours } from '../../text/theme.ts';
-import { decodeLogLine } from './logs-filter.ts';
+import { decodeLogLine, type QueuedEntry } from './logs-entries.ts';
 import type { LogSourceRegistry } from './logs-sources.ts';
 
-/** Formats lines for output. The caller owns the returned buffer. */
-export type LogFormatter = (lines: readonly QueuedLogLine[]) => Buffer;
+/** Formats entries for output. The caller owns the returned buffer. */
+export type LogFormatter = (entries: readonly QueuedEntry[]) => Buffer;
 
 export type TextLogFormatterOptions = {
   readonly sources: LogSourceRegistry;
@@ -20,6 +21,8 @@ export type TextLogFormatterOptions = {
   readonly color: boolean;
   /** Whether output goes to a terminal. If so, control sequences are neutralised; otherwise bytes pass unchanged. */
   readonly terminal: boolean;
+  /** Whether a terminal gets the lines as they are, and not as the screen shows them. */
+  readonly isRaw: boolean;
   /** Whether to strip escape sequences, regardless of the destination. */
   readonly strip: boolean;
   readonly timestamps: boolean;
@@ -27,16 +30,45 @@ export type TextLogFormatterOptions = {
 
 /** ANSI SGR codes. */
 const styles = { bold: '1', dim: '2', red: '31', boldRed: '1;31', boldYellow: '1;33' } as const;
+const traceStyles: Readonly<Record<TraceLineKind, string>> = {
+  exception: styles.red,
+  own: styles.bold,
+  library: styles.dim,
+  text: '',
+};
+const levelLetters: Readonly<Partial<Record<LogLevel, string>>> = { warning: 'W ', error: 'E ', fatal: 'F ' };
 const newlineByte = 10;
 
 /** Formats lines as `service | text`, with names padded to the longest one. */
 export function createTextLogFormatter(options: TextLogFormatterOptions): LogFormatter {
-  const { sources, color, terminal, strip, timestamps } = options;
+  const { sources, color, terminal, isRaw, strip, timestamps } = options;
   const formatName = createNameFormatter(sources, color);
   const canCopyBytes = !terminal && !strip && !color;
 
-  function formatLine(line: QueuedLogLine): string {
-    const level = color ? line.level : null;
+  /** Prints the row that the screen shows. A terminal cannot open an entry, so its further lines follow. */
+  function formatEntry({ lines, level, isFragment }: QueuedEntry): string {
+    const [{ at, source, kind }] = lines;
+    const time = timestamps ? formatLogTimestamp(at) : formatTimeOfDay(at.ms, true);
+    const name = `${formatName(source)} ${paint('|', chooseSeparatorStyle(level), color)}`;
+    const start = `${paint(time, styles.dim, color)} ${name}`;
+    const texts = lines.map(decodeLogLine);
+    if (kind === 'note') return `${start} ${formatSpans(`-- ${texts[0]}`, styles.dim)}\n`;
+
+    const entry = isFragment ? null : readLogEntry(texts);
+    const body = entry?.body ?? texts;
+    const kinds = classifyTraceLines(body);
+    const rows = body.map(
+      (line, index) => `${' '.repeat(time.length)} ${name}   ${formatSpans(line, traceStyles[kinds[index] ?? 'text'])}`,
+    );
+    if (entry !== null) {
+      const { message, fields } = summarizeEntry(entry);
+      const parts = [formatSpans(message, chooseTextStyle(level)), formatSpans(fields, styles.dim)];
+      rows.unshift(`${start} ${levelLetters[level ?? 'info'] ?? ''}${parts.filter((part) => part !== '').join('  ')}`);
+    }
+    return `${rows.join('\n')}${cutNote(lines.reduce((sum, { cut }) => sum + cut, 0))}\n`;
+  }
+
+  function formatLine(line: QueuedLogLine, level: LogLevel | null): string {
     const mark = paint('|', chooseSeparatorStyle(level), color);
     const stamp = timestamps ? `${paint(formatLogTimestamp(line.at), styles.dim, color)} ` : '';
     const text = line.kind === 'note' ? `-- ${decodeLogLine(line)}` : decodeLogLine(line);
@@ -53,10 +85,14 @@ export function createTextLogFormatter(options: TextLogFormatterOptions): LogFor
       .join('');
   }
 
-  if (!canCopyBytes) return (lines) => Buffer.from(lines.map(formatLine).join(''));
+  if (terminal && !isRaw) return (entries) => Buffer.from(entries.map(formatEntry).join(''));
+  if (!canCopyBytes)
+    return (entries) =>
+      Buffer.from(entries.flatMap(({ lines, level }) => lines.map((line) => formatLine(line, level))).join(''));
 
   // The fast path copies each line's bytes without decoding them.
-  return (lines) => {
+  return (entries) => {
+    const lines = entries.flatMap((entry) => entry.lines);
     // Allow 3 bytes per character of a name, for UTF-8.
     let length = 0;
     for (const { source, start, end } of lines) length += end - start + 3 * formatName(source).length + fixedBytes;
@@ -83,22 +119,6 @@ export function createTextLogFormatter(options: TextLogFormatterOptions): LogFor
 const fixedBytes = 100;
 
 const cutNote = (cut: number): string => (cut === 0 ? '' : ` … ${cut} bytes left out`);
-
-/** JSON Lines format, as in files saved from the UI, plus each line's parsed message and fields. */
-export function createJsonLogFormatter(sources: LogSourceRegistry): LogFormatter {
-  const toJson = (line: QueuedLogLine): string => {
-    const text = decodeLogLine(line);
-    const { message, fields } = parseLogLine(text);
-    const { at, kind, cut, level } = line;
-    const object = toJsonLogLine({ at, kind, cut, text, level }, sources.get(line.source));
-    return `${JSON.stringify({ ...object, message, fields: Object.fromEntries(fields) })}\n`;
-  };
-  return (lines) => Buffer.from(lines.map(toJson).join('').replace(eightBitControls, escapeForJson));
-}
-
-/** `JSON.stringify` leaves these as they are, and a terminal takes some for the start of an escape sequence. */
-const eightBitControls = /[\x80-\x9f]/g;
-const escapeForJson = (control: string): string => `\\u00${control.charCodeAt(0).toString(16)}`;
 
 function createNameFormatter(sources: LogSourceRegistry, color: boolean): (source: number) => string {
   const names = new Map<number, string>();

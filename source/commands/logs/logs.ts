@@ -1,13 +1,15 @@
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { whenAborted } from '../../base/wait.ts';
 import { type ArchivedSource, listLogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
-import { createMultilineEntryTracker } from '../../logs/entries.ts';
+import { createMultilineEntryTracker } from '../../logs/entry/grouping.ts';
 import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
 import { type LogMasker, withMaskedLines } from '../../logs/mask.ts';
 import { assignLogReplicaNames, isLogSourceSelected, type LogOrigin } from '../../logs/source-names.ts';
 import { createArchiveMasker } from './logs-archive-secrets.ts';
-import { createLevelTracker, createLogFilter } from './logs-filter.ts';
+import { createLevelReader } from './logs-entries.ts';
+import { createLogFilter } from './logs-filter.ts';
 import { parseSince } from './logs-flags.ts';
+import { createJsonLogFormatter } from './logs-json.ts';
 import { type LiveLogOptions, type LogReadHandle, readLiveLogs } from './logs-live.ts';
 import { openPipeWriter } from './logs-output.ts';
 import { createLogPrinter } from './logs-printer.ts';
@@ -17,7 +19,7 @@ import {
   resolveLogSelection,
   resolveLogServiceNames,
 } from './logs-sources.ts';
-import { createJsonLogFormatter, createTextLogFormatter } from './logs-text.ts';
+import { createTextLogFormatter } from './logs-text.ts';
 
 /**
  * `paws-top logs`: prints service logs from the engine or an archive, sorted by time. Exits 0 at the end or when the
@@ -32,7 +34,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   const matcher = flags.grep === undefined ? null : createRegexMatcher(flags.grep);
   const excluder = flags.exclude === undefined ? null : createRegexMatcher(flags.exclude);
   const terminal = stdout.isTTY === true;
-  const needsLevels = flags.level !== undefined || flags.json || color;
+  const needsLevels = flags.level !== undefined || flags.json || color || terminal;
 
   // The printer and the reader need each other, so `read` fills this in once the reader exists.
   let pauseReader: (source: number, isPaused: boolean) => void = () => {};
@@ -40,13 +42,20 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
     selection: createLogFilter({
       level: flags.level ?? null,
       test: matcher?.test ?? null,
-      exclude: excluder?.test,
+      exclude: excluder?.test ?? null,
       context: flags.context,
     }),
     format: flags.json
       ? createJsonLogFormatter(sources)
-      : createTextLogFormatter({ sources, color, terminal, strip: !flags.color, timestamps: flags.timestamps }),
-    levelOf: needsLevels ? createLevelTracker() : null,
+      : createTextLogFormatter({
+          sources,
+          color,
+          terminal,
+          isRaw: flags.raw,
+          strip: !flags.color,
+          timestamps: flags.timestamps,
+        }),
+    readLevel: needsLevels ? createLevelReader() : null,
     output,
     setPaused: (source, isPaused) => pauseReader(source, isPaused),
     onError: failure.reject,

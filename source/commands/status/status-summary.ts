@@ -1,9 +1,9 @@
 /** The short form of `status`, for a terminal: one line for what is healthy, and details only for what is not. */
 
+import { wholeError } from '../../base/finding.ts';
 import { clip, formatDuration, plural, sanitizeLine } from '../../base/format.ts';
 import { shell } from '../../base/quoting.ts';
 import { describeFailoverTest } from '../../drills/report/failover-text.ts';
-import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow, FailoverRow, LimitRow } from '../../model/evidence.ts';
 import { problemsOf } from '../../model/finding.ts';
 import { describeLinkState, isOwnClient, type Link } from '../../model/link.ts';
@@ -38,7 +38,7 @@ export function summarizeStatus(
     ...summarizeLinks(report.evidence?.links ?? [], options),
     ...summarizeEntryPoints(isSmallStack(report) ? 'logins' : 'entry points', entryPoints, options),
     ...summarizeLimits(report.evidence?.limits ?? [], options),
-    ...summarizeErrors(report.evidence?.errors ?? [], at, options),
+    ...summarizeErrors(report, at, options),
     ...summarizeFailovers(failovers, at, options),
     ...summarizeUnchecked(unchecked, options),
   ];
@@ -96,7 +96,8 @@ function summarizeLimits(rows: readonly LimitRow[], options: TextOptions): strin
 }
 
 /** Shows the latest ongoing error, or else a client's recent one, because that client may only have stopped trying. */
-function summarizeErrors(rows: readonly ErrorRow[], at: number, options: TextOptions): string[] {
+function summarizeErrors({ evidence, verdict }: Report, at: number, options: TextOptions): string[] {
+  const rows = evidence?.errors ?? [];
   const ongoing = rows.filter(({ isOngoing, text }) => isOngoing && text.trim() !== '');
   const recent = rows.filter(
     ({ client, count, lastAt }) => client !== null && count > 1 && at - lastAt < recentErrorMs,
@@ -106,8 +107,16 @@ function summarizeErrors(rows: readonly ErrorRow[], at: number, options: TextOpt
 
   const more = others.length === 0 ? '' : `, and ${others.length} more`;
   const until = latest.isOngoing ? '' : ` until ${formatDuration(Math.max(0, at - latest.lastAt))} ago`;
-  const text = `${latest.client ?? latest.member}, ${plural(latest.count, 'time')}${until}: ${latest.text}`;
-  return formatList('errors', [clip(text, options.width - 'errors  '.length - more.length) + more], options);
+  const start = `${latest.client ?? latest.member}, ${plural(latest.count, 'time')}${until}: `;
+  // A finding that quotes the error has shown it whole already.
+  if (verdict.reasons.some(({ quotes }) => quotes?.some(({ text }) => text === latest.text)))
+    return formatList(
+      'errors',
+      [clip(start + latest.text, options.width - 'errors  '.length - more.length) + more],
+      options,
+    );
+  const [message, ...details] = (latest[wholeError] ?? latest.text).split('\n');
+  return formatList('errors', [`${start}${message}${more}`, ...details], options);
 }
 
 function summarizeFailovers(rows: readonly FailoverRow[], now: number, options: TextOptions): string[] {

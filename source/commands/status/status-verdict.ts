@@ -7,7 +7,7 @@
 import { clip } from '../../base/format.ts';
 import { chooseFix } from '../../doctor/doctor-hints.ts';
 import { type Finding, fixOf } from '../../model/finding.ts';
-import { findQuoteIn } from '../../model/quotes.ts';
+import { findQuoteIn, showWhole } from '../../model/quotes.ts';
 import type { Report } from '../../model/report.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
 import { type CauseGroup, groupByCause } from '../../stack/causes/groups.ts';
@@ -31,9 +31,9 @@ export type VerdictOptions = TextOptions & { readonly isTerminal?: boolean };
 
 const labelWidth = 8;
 const indent = ' '.repeat(labelWidth + 4);
-/** The lines allowed for one piece of evidence, such as a quoted log line, so that the fix stays near the top. */
+/** The lines allowed for one piece of evidence in our own words, so that the fix stays near the top. */
 const maxEvidenceLines = 2;
-/** The lines allowed if no fix is known. A quoted error's DETAIL, which comes last, then matters most. */
+/** The lines allowed if no fix is known. */
 const maxContextLines = 3;
 /** How many pieces of evidence and context a cause may show if another cause follows it. */
 const maxFactsBeforeOthers = 2;
@@ -53,11 +53,12 @@ export function verdictLines(report: Report, options: VerdictOptions): string[] 
   const notes = reasons.filter((reason) => reason.level === 'ok');
   const groups = groupByCause(problems);
   const contexts = chooseContexts(groups);
+  const quotes = reasons.flatMap((reason) => reason.quotes ?? []);
   if (!options.isTerminal) {
     const findingLines = reasons.flatMap((reason) => {
       const group = groups.find((candidate) => findFindingForContext(candidate, reasons) === reason);
       const context = (group && contexts.get(group)) ?? [];
-      const contextLines = context.flatMap((text) => wrapEvidence(text, options, maxContextLines));
+      const contextLines = context.flatMap((text) => wrapEvidence(text, { quotes }, options, maxContextLines));
       return [...plainLines(reason, options), ...contextLines.map((line) => indent + line)];
     });
     return [headline, ...tolerances, ...findingLines];
@@ -119,9 +120,10 @@ function toleranceLines(report: Report, { width, isTerminal }: VerdictOptions): 
 }
 
 /** Formats a finding under a single label. For a note (level `ok`), the fix is shown only if there is evidence. */
-function plainLines({ level, text, evidence = [], fix }: Finding, options: TextOptions): string[] {
+function plainLines(finding: Finding, options: TextOptions): string[] {
+  const { level, text, evidence = [], fix } = finding;
   const fixes = level === 'ok' && evidence.length === 0 ? [] : (fix?.split('\n') ?? []);
-  const facts = evidence.map((part) => wrapWords(part, options.width - indent.length));
+  const facts = evidence.map((part) => wrapEvidence(part, finding, options, Infinity));
   const fixLines = fixes.flatMap((part) => wrap(part, options));
   const lines = placeFix(wrap(text, options), facts, fixLines);
   if (level === 'ok') return labelled('note', 'dim', lines, options);
@@ -154,12 +156,13 @@ function groupLines(
     return [stop.text, fixOf(stop)].flatMap((text) => wrapWithHangingIndent('  ', text, options.width));
 
   const lines: string[] = [];
+  const quotes = [...roots, ...consequences].flatMap((finding) => finding.quotes ?? []);
   const shownFixes = new Set<string>();
   for (const root of roots) {
     const cause = labelled(level, levelColours[level], wrap(root.text, options), options);
     const maxLines = root.fix === undefined ? maxContextLines : maxEvidenceLines;
     const evidenceBlocks = (root.evidence ?? []).map((text) =>
-      labelled('found', 'dim', wrapEvidence(text, options, maxLines), options),
+      labelled('found', 'dim', wrapEvidence(text, root, options, maxLines), options),
     );
 
     const fix = chooseFix(root, report);
@@ -174,7 +177,9 @@ function groupLines(
     // The group's context is shown once, under its first root cause.
     const contextBlocks =
       root === roots[0]
-        ? context.map((text) => labelled('context', 'dim', wrapEvidence(text, options, maxContextLines), options))
+        ? context.map((text) =>
+            labelled('context', 'dim', wrapEvidence(text, { quotes }, options, maxContextLines), options),
+          )
         : [];
     // A general fix for the finding's code goes last. A fix specific to this finding goes near the top.
     if (root.fix === undefined) lines.push(...cause, ...evidenceBlocks.flat(), ...contextBlocks.flat(), ...fixLines);
@@ -187,9 +192,17 @@ function groupLines(
 
 const wrap = (text: string, { width }: TextOptions): string[] => wrapAdvice(text, width - indent.length);
 
-/** Wraps text to at most `maxLines` lines, and clips the last one. */
-function wrapEvidence(text: string, options: TextOptions, maxLines: number): string[] {
-  const lines = wrapWords(text, options.width - indent.length);
+/** Wraps text to at most `maxLines` lines, and clips the last one. Another program's words are never clipped. */
+function wrapEvidence(
+  text: string,
+  finding: Pick<Finding, 'quotes'>,
+  options: TextOptions,
+  maxLines: number,
+): string[] {
+  const lines = showWhole(text, finding)
+    .split('\n')
+    .flatMap((part) => wrapWords(part, options.width - indent.length));
+  if (findQuoteIn(text, finding) !== undefined) return lines;
   const rest = lines.splice(maxLines - 1).join(' ');
   return rest === '' ? lines : [...lines, clip(rest, options.width - indent.length)];
 }

@@ -1,11 +1,12 @@
 /** Quotes a client's error, and says what repairs it. An error without a known cause gets no fix. */
 
+import { wholeError } from '../../base/finding.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Container } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Evidence, Explanation } from '../../model/evidence.ts';
 import type { Link } from '../../model/link.ts';
-import { type Citation, formatQuote } from '../../model/quotes.ts';
+import { type Citation, formatQuote, keepWhole } from '../../model/quotes.ts';
 import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
@@ -66,11 +67,14 @@ export function citeError(error: ErrorRow, context: ClientContext, other: readon
   return { evidence: [quote, ...other], quotes };
 }
 
-function quoteError({ text, log, member }: ErrorRow, { snapshot }: ClientContext) {
+function quoteError({ text, log, member, [wholeError]: whole }: ErrorRow, { snapshot }: ClientContext) {
   const container = snapshot.containers.find(({ name }) => name === log?.container);
   const author = container === undefined ? (log?.container ?? `${member}`) : formatContainerLabel(container);
   // An error without a log line comes from the server's counters.
-  return { quote: formatQuote({ author, text }, log === null ? 'answers' : 'logs'), quotes: [{ author, text }] };
+  return {
+    quote: formatQuote({ author, text }, log === null ? 'answers' : 'logs'),
+    quotes: [{ author, text, ...keepWhole(text, whole) }],
+  };
 }
 
 /** Returns the value if all are the same; otherwise null. */

@@ -3,7 +3,7 @@
  * a service keeps logging errors, and its failed connections, whose addresses links/hops.ts checks.
  */
 
-import { parseLogLevel } from '../../logs/levels.ts';
+import { parseLogLevel } from '../../logs/entry/levels.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { isAboutNetwork } from '../../systems/advice/client-errors/network.ts';
 import { findAddress } from '../failures/subjects.ts';

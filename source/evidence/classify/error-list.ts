@@ -3,13 +3,17 @@
  * rows. Errors quote the user's data, so this file also removes the values from their texts. Its memory is bounded.
  */
 
+import type { wholeError } from '../../base/finding.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { redactSql } from '../../base/redact/sql.ts';
+import { formatHeadline, readLogEntry, withoutNumbers } from '../../logs/entry/entry.ts';
+import { readWholeError } from '../../logs/last-error.ts';
 import type { ErrorRow } from '../../model/errors.ts';
+import { keepWhole } from '../../model/quotes.ts';
 import { classifyError, isConnectionError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
-import { withoutNumbers } from './log-entries.ts';
-import { logfmtPattern, type Occurrence } from './occurrences.ts';
+import type { Occurrence } from './occurrences.ts';
 import { isLongRun, isOverdue, maxPauseMs, measureRun, minSeconds, minSpanMs } from './recurrence.ts';
+import { formatWholeError } from './whole-error.ts';
 
 /** Where occurrences were read. */
 export type ErrorOrigin = Pick<ErrorRow, 'member' | 'client'> & {
@@ -239,7 +243,7 @@ function toRow(group: ErrorGroup, state: RowState, now: number): ErrorRow {
   };
 }
 
-type Texts = Pick<ErrorRow, 'text' | 'statement'>;
+type Texts = Pick<ErrorRow, 'text' | 'statement' | typeof wholeError>;
 const redactedTexts = new WeakMap<Occurrence, Texts>();
 
 function redactTexts({ origin: { redact }, last }: ErrorGroup): Texts {
@@ -250,12 +254,20 @@ function redactTexts({ origin: { redact }, last }: ErrorGroup): Texts {
   const text = toLine(withoutSecretColumn(withoutValues(last), last.statement ?? last.text, redact));
   // A long prefix must not push the error itself out.
   const start = Math.max(0, (classifyError(text)?.match.index ?? 0) - maxTextLength / 2);
+  const stored = clip(start === 0 ? text : `…${text.slice(start)}`, maxTextLength);
   const texts = {
-    text: clip(start === 0 ? text : `…${text.slice(start)}`, maxTextLength),
+    text: stored,
+    ...keepWhole(stored, formatWholeError(listWholeLines(last, redact), redact, last.statement ?? '')),
     statement: last.statement && clip(toLine(redactSql(last.statement, true)), maxTextLength),
   };
   redactedTexts.set(last, texts);
   return texts;
+}
+
+/** A client's line is quoted from its error on, because it may begin with a statement and its values. */
+function listWholeLines(last: Occurrence, redact: ErrorOrigin['redact']): readonly string[] {
+  const message = withoutSecretColumn(withoutStatement(last.text), last.statement ?? last.text, redact);
+  return [message, ...(last.details ?? readWholeError(last.logged ?? []).slice(1))];
 }
 
 /** A value in double quotes is reported as a missing column. It is hidden if the statement's redaction hides it. */
@@ -267,15 +279,9 @@ function withoutSecretColumn(message: string, statement: string, redact: ErrorOr
 }
 
 /** Returns the message and the error of a record in JSON or logfmt; null for any other line. */
-export function extractMessage(line: string): string | null {
-  const isJson = line.startsWith('{"');
-  if (!isJson && !logfmtPattern.test(line)) return null;
-
-  const fields = [...line.matchAll(isJson ? /"(\w+)": ?"((?:[^"\\]|\\.)*)/g : /([\w.]+)="((?:[^"\\]|\\.)*)/g)];
-  const texts = fields
-    .filter(([, name = '']) => ['msg', 'message', 'event', 'err', 'error', 'errors'].includes(name))
-    .map(([, , value = '']) => value.replaceAll('\\"', '"'));
-  return texts.join(': ') || null;
+function extractMessage(line: string): string | null {
+  const entry = readLogEntry([line]);
+  return (entry.firstLine.format === 'record' && formatHeadline(entry)) || null;
 }
 
 /** Returns the wording of a logged error without its values. */
@@ -292,14 +298,17 @@ export function summarizeError(line: string): string {
   return start.includes(cause) ? start : `${start}: ${cause}`;
 }
 
-/** Errors quote values, which may be secret. Knex and others also put the whole statement before the error. */
-function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'text' | 'statement'>): string {
+/** Knex and others put the whole statement before the error. */
+function withoutStatement(text: string): string {
   const sqlStart = text.search(/\b(?:insert into|update \S+ set|select|delete from|(?:create|alter) (?:role|user)) /i);
   const sqlEnd = text.lastIndexOf(' - ');
-  const withoutSql =
-    sqlStart >= 0 && sqlEnd > sqlStart ? text.slice(0, sqlStart) + text.slice(sqlEnd + ' - '.length) : text;
+  return sqlStart >= 0 && sqlEnd > sqlStart ? text.slice(0, sqlStart) + text.slice(sqlEnd + ' - '.length) : text;
+}
+
+/** Errors quote values from rows, which stay out of what is stored or sent. */
+function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'text' | 'statement'>): string {
   // Masks a value at the end, as in `invalid input syntax for type uuid: "x"`, and the arguments of a Redis command.
-  const message = withoutSql.replace(
+  const message = withoutStatement(text).replace(
     /(?<=\w: )"[^"]*"$|(?<=(?:for type|for enum) [\w ]{1,70}: |with args beginning with: ).*/,
     '"…"',
   );
@@ -310,7 +319,9 @@ function withoutValues({ kind, text, statement }: Pick<Occurrence, 'kind' | 'tex
   // The pieces with an even index are those inside quotes.
   const [start = '', ...pieces] = message.split('"');
   const followsObjectType = (index: number): boolean =>
-    /\b(?:relation|table|index|sequence|constraint|view|server at) $/.test(pieces[index - 1] ?? start);
+    /\b(?:relation|table|index|sequence|constraint|view|server at|database|schema|extension|for user|host name) $/.test(
+      pieces[index - 1] ?? start,
+    );
   const firstValue = pieces.findIndex(
     (piece, index) => index % 2 === 0 && !visible.includes(piece) && !followsObjectType(index),
   );

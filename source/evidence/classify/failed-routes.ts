@@ -1,5 +1,5 @@
 /** Follows the failures of each kind of request, because another page's success does not show that this one works. */
-import { withoutNumbers } from './log-entries.ts';
+import { withoutNumbers } from '../../logs/entry/entry.ts';
 import { minFailures } from './recurrence.ts';
 
 type Failure = Readonly<{ at: number }>;

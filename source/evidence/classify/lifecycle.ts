@@ -2,14 +2,17 @@
  * Reads from a log whether its program is starting, is ready, or has crashed. Only a crash is a failure by itself. The
  * other signs help stack/services/ports.ts to decide what a closed port means.
  */
+
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
-import { findLastError } from '../../logs/last-error.ts';
+import { withoutNumbers } from '../../logs/entry/entry.ts';
+import { findFirstErrorBefore, findLastError, findWholeError } from '../../logs/last-error.ts';
+import { keepWhole } from '../../model/quotes.ts';
 import type { LogSigns } from '../../model/service.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { summarizeError } from './error-list.ts';
-import { withoutNumbers } from './log-entries.ts';
 import { parseResponseStatus } from './responses.ts';
+import { formatWholeError } from './whole-error.ts';
 
 /** What nodemon, `node --watch`, Django, Puma's master, PM2, Deno and `dotnet watch` log when they outlive the program. */
 const crashPattern =
@@ -118,7 +121,7 @@ export function readLogSigns(lines: readonly TimedLine[], run: Run): LogSigns {
     announcedPorts: [...new Set(ports)],
     hasAnswered: lastAnswer !== undefined && lastAnswer.at < unservedSince + drainMs,
     quietMs: Math.max(0, Math.round(now - (lastNewLine?.at ?? startedAt))),
-    error: error && clip(summarizeError(redact(error)), 300),
+    ...(error === null ? { error } : quoteError(error, lines, redact)),
     server: serverPattern.exec([...argv, ...texts].join('\n'))?.[0].toLowerCase() ?? null,
   };
 }
@@ -136,10 +139,22 @@ function findPhase(texts: readonly string[], phases: readonly Phase[]): Phase {
   return phase === 'error' && later.length > maxLinesAfterError ? 'unknown' : phase;
 }
 
+function quoteError(line: string, lines: readonly TimedLine[], redact: Run['redact']) {
+  const error = clip(summarizeError(redact(line)), 300);
+  const whole = findWholeError(
+    lines.map(({ text }) => text),
+    line,
+  );
+  return { error, ...keepWhole(error, formatWholeError(whole, redact)) };
+}
+
 /** The whole line is returned, because a secret that was cut off would no longer be recognised. */
 function findError(lines: readonly TimedLine[], texts: readonly string[]): string | null {
   const failed = lines[texts.findLastIndex((text) => failurePattern.test(text) || crashPattern.test(text))];
-  return findLastError(lines.map(({ text }) => text)) ?? (failed === undefined ? null : sanitizeLine(failed.text));
+  const logged = lines.map(({ text }) => text);
+  const error = findLastError(logged);
+  if (error !== null) return findFirstErrorBefore(logged, error);
+  return failed === undefined ? null : sanitizeLine(failed.text);
 }
 
 /** A line that only repeats an earlier one with other numbers shows no progress. */

@@ -1,12 +1,14 @@
-/** Joins the lines of a log into whole messages, and reduces a message to the wording that its repetitions share. */
+/** Turns the entries of a log into texts to quote, and reduces a message to the wording that its repetitions share. */
 import { sanitizeLine } from '../../base/format.ts';
-import { parseLogLevel } from '../../logs/levels.ts';
-import { parseLogLine } from '../../logs/parse-line.ts';
+import { formatHeadline, type LogEntry, readLogEntry, withoutNumbers } from '../../logs/entry/entry.ts';
+import { parseFirstLine } from '../../logs/entry/first-line.ts';
+import { groupLogLines } from '../../logs/entry/grouping.ts';
+import { isStackFrame, isTracebackStart } from '../../logs/entry/traces.ts';
 import type { LogLevel } from '../../logs/types.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 
-/** One message of a log, which may have taken many lines. */
-export type LogEntry = {
+/** An entry as the diagnosis ranks and quotes it. */
+export type QuotableEntry = {
   readonly at: number;
   readonly level: LogLevel | null;
   /** The first line as it was logged, which the systems' rules are matched against. */
@@ -19,8 +21,6 @@ export type LogEntry = {
   readonly hasStatement: boolean;
 };
 
-/** The lines of one message are written at once, but the engine stamps each when it reads it. */
-const sameWriteMs = 100;
 /** Far more than is ever quoted. It bounds the time that patterns take. */
 const maxTextLength = 2_000;
 const maxTemplateLength = 240;
@@ -28,68 +28,42 @@ const maxFields = 4;
 
 /** PostgreSQL and repmgr continue a message on lines with a label. */
 const labelledPattern = /(?:^|[\s[])(DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT)(?:: {2}|\] ?)/;
-const tracebackStart = 'Traceback (most recent call last)';
-const chainedExceptionPattern = /^(?:During handling of the above|The above exception was)/;
-/** A new message begins with a timestamp, a bracket or a JSON object. */
-const messageStartPattern = /^[\d[{]/;
-/** `2026-02-11 09:14:05,402`, `[2026-02-11 09:14:05]` or PgBouncer's `2026-02-11 09:14:05.402 UTC [1] LOG C-0x5f:`. */
-const leadingTimePattern = /^\[?\d{4}-\d\d-\d\d[ T][\d:.,]+Z?\]? *(?:[A-Z]+ \[\d+\] [A-Z]+ (?:[CS]-0x\w+: )?)?/;
-/** `[ERROR]`, `ERROR:` or HAProxy's `[ALERT] (1) :`. */
-const leadingLevelPattern = /^(?:\[[A-Z]+\](?: +\(\d+\) :)?|[A-Z]+:)(?: +|$)/;
+/** `[ERROR]` or `ERROR:`. */
+const leadingLevelPattern = /^(?:\[[A-Z]+\]|[A-Z]+:)(?: +|$)/;
 /** Captures the text in `"message": "text"`. */
 const jsonMessagePattern = /"message": ?"(.*?[^\\])"/;
 /** The `urllib3.exceptions.` in `urllib3.exceptions.MaxRetryError: …`. */
 const exceptionModulePattern = /^(?:\w+\.)+(?=[A-Z]\w*(?::|$))/;
 
-const isIndented = (line: string): boolean => /^\s/.test(line);
+export const assembleEntries = (lines: readonly TimedLine[]): readonly QuotableEntry[] =>
+  groupLogLines(lines.filter(({ text }) => text.trim() !== '')).map(toQuotableEntry);
 
-/** Joins the lines of each message. */
-export function assembleEntries(lines: readonly TimedLine[]): readonly LogEntry[] {
-  const groups: TimedLine[][] = [];
-  for (const line of lines) {
-    if (line.text.trim() === '') continue;
-
-    const group = groups.at(-1);
-    if (group !== undefined && continuesMessage(line, group)) group.push(line);
-    else groups.push([line]);
-  }
-  return groups.map(toEntry);
-}
-
-function continuesMessage({ at, text }: TimedLine, group: readonly TimedLine[]): boolean {
-  if (isIndented(text) || chainedExceptionPattern.test(text)) return true;
-
-  const previous = group.at(-1) ?? { at, text };
-  const hasPrefix = messageStartPattern.test(text);
-  // The line after a traceback's frames names the exception.
-  const followsFrames = isIndented(previous.text) && group.some((line) => line.text.includes(tracebackStart));
-  if (followsFrames && !hasPrefix) return true;
-
-  const level = parseLogLevel(text);
-  if (level === null && labelledPattern.test(text)) return true;
-  if (hasPrefix || at - previous.at > sameWriteMs) return false;
-
-  const firstLevel = parseLogLevel(group[0]?.text ?? '');
-  const followsError = firstLevel === 'error' || firstLevel === 'fatal';
-  if (text.startsWith(tracebackStart)) return followsError || firstLevel === 'warning';
-  return level === null && followsError;
-}
-
-function toEntry(group: readonly TimedLine[]): LogEntry {
-  const [head = '', ...rest] = group.map(({ text }) => text);
-  const message = head.includes(tracebackStart) ? '' : withoutPrefix(summarizeLogLine(head));
-  const hasTraceback = group.some(({ text }) => text.includes(tracebackStart));
-  const parts = hasTraceback ? [message, describeException(rest)] : [message, joinDetails(rest)];
-  const text = parts.filter((part) => part !== '').join(': ');
-
+function toQuotableEntry(lines: readonly TimedLine[]): QuotableEntry {
+  const texts = lines.map(({ text }) => text);
+  const entry = readLogEntry(texts);
+  const { level, body } = entry;
   return {
-    at: group[0]?.at ?? 0,
-    level: parseLogLevel(head),
-    head: head.slice(0, maxTextLength),
-    text: toOneLine(text),
-    remark: toOneLine(findHint(rest) ?? listFields(head)),
-    hasStatement: rest.some((line) => /STATEMENT: {2}|CONTEXT: {2}(?!WAL)/.test(line)),
+    at: lines[0]?.at ?? 0,
+    level,
+    head: texts[0]?.slice(0, maxTextLength) ?? '',
+    text: toOneLine(
+      entry.firstLine.format === 'record' ? formatHeadline(entry) || (texts[0] ?? '') : describeEntry(entry),
+    ),
+    remark: toOneLine(findHint(body) ?? listFields(entry)),
+    hasStatement: body.some((line) => /STATEMENT: {2}|CONTEXT: {2}(?!WAL)/.test(line)),
   };
+}
+
+function describeEntry(entry: LogEntry): string {
+  const { error, body } = entry;
+  const message = entry.message.replace(leadingLevelPattern, '');
+  if (error !== null && body.some(isTracebackStart)) {
+    const exception = describeException(body.slice(body.findLastIndex((line) => line.trim() === error)));
+    return entry.message === error || message === '' ? exception : `${message}: ${exception}`;
+  }
+
+  const details = body.some(isStackFrame) ? '' : joinDetails(body);
+  return [formatHeadline({ message, error }), details].filter((part) => part !== '').join(': ');
 }
 
 const toOneLine = (text: string): string => sanitizeLine(text.slice(0, maxTextLength)).replace(/ +/g, ' ').trim();
@@ -100,18 +74,17 @@ function findHint(lines: readonly string[]): string | undefined {
 }
 
 /** etcd names the peer, the path or the alarm only in a field. Longer values are stack traces, or requests with data. */
-function listFields(head: string): string {
-  if (!head.startsWith('{')) return '';
-  return parseLogLine(head)
-    .fields.filter(([name, value]) => !/^(?:error|logger|local-member-id)$/.test(name) && /^\S{1,60}$/.test(value))
+function listFields({ error, firstLine }: LogEntry): string {
+  if (firstLine.format !== 'record') return '';
+  return firstLine.fields
+    .filter(
+      ({ name, value, isMinor }) =>
+        !isMinor && value !== error && !/^(?:logger|local-member-id)$/.test(name) && /^\S{1,60}$/.test(value),
+    )
     .slice(0, maxFields)
-    .map((field) => field.join('='))
+    .map(({ name, value }) => `${name}=${value}`)
     .join(' ');
 }
-
-/** Removes a leading time and level that `summarizeLogLine` does not know, such as repmgr's. */
-const withoutPrefix = (message: string): string =>
-  message.replace(leadingTimePattern, '').replace(leadingLevelPattern, '');
 
 function joinDetails(lines: readonly string[]): string {
   const details: string[] = [];
@@ -123,10 +96,9 @@ function joinDetails(lines: readonly string[]): string {
   return details.join(' ');
 }
 
-/** Returns the last exception without its module. Of an HTTP response in it, only the server's message is kept. */
+/** Returns the exception without its module. Of an HTTP response in it, only the server's message is kept. */
 function describeException(lines: readonly string[]): string {
-  const start = lines.findLastIndex((line) => line.includes(tracebackStart)) + 1;
-  const [exception = '', ...more] = lines.slice(start).filter((line) => !isIndented(line));
+  const [exception = '', ...more] = lines.filter((line) => !/^\s/.test(line));
   const details = more
     .filter((line) => !line.startsWith('HTTP response headers'))
     .map((line) => jsonMessagePattern.exec(line)?.[1]?.replaceAll('\\', '') ?? line);
@@ -134,14 +106,8 @@ function describeException(lines: readonly string[]): string {
 }
 
 /** Returns a line without its time and level. A structured line keeps its error field. */
-export function summarizeLogLine(text: string): string {
-  const { message, fields } = parseLogLine(text);
-  return [message, ...fields.filter(([name]) => name === 'error').map(([, value]) => value)].join(': ');
-}
-
-/** Removes what differs between occurrences: every word with a digit, such as a time, an address or an ID. */
-export const withoutNumbers = (text: string): string => text.replace(/\w+/g, (word) => (/\d/.test(word) ? '0' : word));
+export const summarizeLogLine = (text: string): string => formatHeadline(readLogEntry([text]));
 
 /** Returns a line's message without its numbers, so that repetitions of it are equal. */
 export const toLineTemplate = (text: string): string =>
-  withoutNumbers(parseLogLine(text).message.slice(0, maxTemplateLength));
+  withoutNumbers(parseFirstLine(text).message.slice(0, maxTemplateLength));

@@ -1,7 +1,8 @@
 /** Finds the database errors in the lines of a server's or a client's log. */
 
 import { sanitizeLine } from '../../base/format.ts';
-import { parseLogLevel } from '../../logs/levels.ts';
+import { withoutNumbers } from '../../logs/entry/entry.ts';
+import { parseLogLevel } from '../../logs/entry/levels.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { classifyError, guessProtocol } from '../../systems/advice/client-errors/classify.ts';
@@ -9,7 +10,6 @@ import { allAddressesRefused, findAddress } from '../../systems/advice/client-er
 import { classifySqlState, findSqlState } from '../../systems/advice/client-errors/sql-states.ts';
 import { isOwnStatement } from '../../systems/clients/own-statements.ts';
 import { joinHostPort } from '../../systems/find/ports.ts';
-import { withoutNumbers } from './log-entries.ts';
 import { parseServerRecord, type ServerRecord } from './server-records.ts';
 
 /** One error at one time. Its texts are not redacted. */
@@ -22,6 +22,8 @@ export type Occurrence = ServerRecord &
     readonly isBeforeExecution?: boolean;
     /** The server rejected the value of a parameter, such as `$1`. */
     readonly isAboutParameter?: boolean;
+    /** The line of a client's log that has the error, and those that were written with it. */
+    readonly logged?: readonly string[];
   };
 
 /** For example, `ERROR:  invalid input syntax for type uuid: "x"` gives `invalid input syntax for type uuid`. */
@@ -91,6 +93,8 @@ const loggedRequest = /"(?:GET|POST|PUT|PATCH|DELETE|HEAD) \S+ HTTP\/.*/;
 const harmless = /(?:does not exist|already exists), skipping\b|\bNOTICE: {2}|\[WARN\] (?:This )?Redis server/;
 /** The lines of one stack trace are written together. */
 const trace = { maxLines: 12, maxMs: 50 };
+/** Node.js prints an error's `detail` and `hint` below its frames. */
+const maxLoggedLines = 20;
 const databaseLibrary = /django\.db|sqlalchemy|ActiveRecord|Sequelize|sqlx|with database|to (?:the )?database/i;
 
 /** Reads an application's log. A stack trace needs no parser, since the line with the error is found by its words. */
@@ -105,7 +109,9 @@ export function findClientErrors(lines: readonly TimedLine[], env: Variables): r
     // Node.js's AggregateError names no address, so the errors that follow it count instead.
     const isDetailedLater = allAddressesRefused.test(line.trimEnd()) && hasInnerErrors(lines.slice(index, index + 20));
     const error = isDetailedLater ? null : findFirstError(line, env, () => readTrace(lines, index));
-    if (error !== null) occurrences.push({ ...error, at });
+    if (error === null) continue;
+    const written = lines.slice(index, index + maxLoggedLines).filter((other) => other.at - at <= trace.maxMs);
+    occurrences.push({ ...error, at, logged: written.map((other) => other.text) });
   }
   return occurrences;
 }
@@ -183,7 +189,7 @@ function findFirstError(line: string, env: Variables, getTrace: () => string): O
 }
 
 /** A record in logfmt whose message is quoted. The error may be in any of its strings. */
-export const logfmtPattern = /^(?:\w+=(?:"[^"]*"|[^\s"]+) ){1,6}msg="/;
+const logfmtPattern = /^(?:\w+=(?:"[^"]*"|[^\s"]+) ){1,6}msg="/;
 
 /** Of a record in JSON or logfmt, returns the lines of each string. Quotes are unescaped. */
 function splitIntoMessages(line: string): readonly string[] {

@@ -1,6 +1,6 @@
 /** Counts the answers in an application's access log, which show the outcome of its work. */
 import { clip, sanitizeLine } from '../../base/format.ts';
-import { parseLogLevel } from '../../logs/levels.ts';
+import { parseLogLevel } from '../../logs/entry/levels.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 import { FailedRoutes } from './failed-routes.ts';
 import { minFailures } from './recurrence.ts';

@@ -11,8 +11,10 @@ export type ServerRecord = {
   readonly sqlState?: string | undefined;
   /** The function or the parameter in which the error arose. */
   readonly context?: string | undefined;
-  /** The integer that violated a unique constraint. The rest of the detail has the user's data, and is dropped. */
+  /** The integer that violated a unique constraint. */
   readonly duplicateKey?: string | undefined;
+  /** The lines `DETAIL: …` and `HINT: …`. They may have the user's data. */
+  readonly details?: readonly string[];
   readonly pid?: string | undefined;
   /** The address from which the server saw the client. */
   readonly clientAddress?: string | undefined;
@@ -40,6 +42,10 @@ const csvStartPattern = /^\d{4}-\d\d-\d\d [\d:.]+ [\w+-]+,/;
 
 const isError = (severity = ''): boolean => ['ERROR', 'FATAL', 'PANIC'].includes(severity);
 const findIpAddress = (text = ''): string | undefined => /\b\d{1,3}(?:\.\d{1,3}){3}\b/.exec(text)?.[0];
+const labelDetails = (detail: string | undefined, hint: string | undefined): readonly string[] => [
+  ...(detail ? [`DETAIL: ${detail}`] : []),
+  ...(hint ? [`HINT: ${hint}`] : []),
+];
 const findDuplicateKey = (detail = ''): string | undefined => /^Key \([^,)]+\)=\((\d+)\) already/.exec(detail)?.[1];
 
 /** Returns null unless an error begins at this line. */
@@ -67,10 +73,11 @@ function parseJson(line: string): ServerRecord | null {
   if (record === null) return null;
 
   const { message: text, severity, sqlState, application } = record;
-  const { statement = null, context, detail, pid } = Object.fromEntries(record.fields);
+  const { statement = null, context, detail, hint, pid } = Object.fromEntries(record.fields);
   const duplicateKey = findDuplicateKey(detail);
   const clientAddress = findIpAddress(record.remoteHost);
-  return { text, statement, severity, sqlState, context, pid, duplicateKey, clientAddress, application };
+  const details = labelDetails(detail, hint);
+  return { text, statement, severity, sqlState, context, details, pid, duplicateKey, clientAddress, application };
 }
 
 /** The columns are those of the manual's "Using CSV-Format Log Output". */
@@ -92,6 +99,7 @@ function parseCsv(line: string, following: readonly TimedLine[]): ServerRecord |
     sqlState: columns[12],
     text: columns[13],
     duplicateKey: findDuplicateKey(columns[14]),
+    details: labelDetails(columns[14], columns[15]),
     context: columns[18],
     statement: columns[19] || null,
     application: columns[22],
@@ -111,6 +119,7 @@ function parseText(line: string, following: readonly TimedLine[]): ServerRecord 
     severity: label[1],
     sqlState: label[2] ?? prefixStatePattern.exec(prefix)?.[1],
     duplicateKey: findDuplicateKey(parts.get('DETAIL')),
+    details: labelDetails(parts.get('DETAIL'), parts.get('HINT')),
     context: parts.get('CONTEXT'),
     pid: /\[(\d{1,9})[\]-]/.exec(prefix)?.[1],
     clientAddress: findIpAddress(prefix),

@@ -1,13 +1,13 @@
 /** Reduces a log to its distinct messages, each with the times at which it was logged. */
 import type { LogRules } from '../../systems/contract/diagnosis/inspection.ts';
-import { assembleEntries, type LogEntry, toLineTemplate } from '../classify/log-entries.ts';
+import { assembleEntries, type QuotableEntry, toLineTemplate } from '../classify/log-entries.ts';
 import type { RecentLog } from '../observe/log-source.ts';
 import { createReadCache } from '../observe/reuse.ts';
 import type { ExplainInput, Source } from './scope.ts';
 import type { Wording } from './wording.ts';
 
 /** The fields of the entry are those of the last occurrence. */
-export type Message = LogEntry & {
+export type Message = QuotableEntry & {
   /** The text without its numbers, which is the same on every member. */
   readonly template: string;
   /** In ascending order. */
@@ -18,7 +18,7 @@ export type Message = LogEntry & {
 export type MessageLog = Omit<RecentLog, 'lines'> & {
   readonly source: Source;
   readonly rules: LogRules;
-  readonly entries: readonly LogEntry[];
+  readonly entries: readonly QuotableEntry[];
   readonly messages: readonly Message[];
 };
 
@@ -57,7 +57,7 @@ export function createMessageReader(input: ExplainInput): ReadMessages {
 
 /** Returns the messages in the order of their last occurrences. */
 export function groupMessages(
-  entries: readonly LogEntry[],
+  entries: readonly QuotableEntry[],
   classifyWording: ExplainInput['classifyWording'],
 ): readonly Message[] {
   const messages: Message[] = [];

@@ -8,9 +8,10 @@ import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { listVariableSecrets } from '../../base/redact/variable-secrets.ts';
 import type { Explanation, Fact } from '../../model/evidence.ts';
 import { hasTrait, idOf, kindOf } from '../../model/finding.ts';
-import { formatQuote, type Quote } from '../../model/quotes.ts';
+import { formatQuote, keepWhole, type Quote } from '../../model/quotes.ts';
 import { listProjectSecrets } from '../../platform/container-secrets.ts';
 import { coordinatorsOf } from '../../stack/components.ts';
+import { formatWholeError } from '../classify/whole-error.ts';
 import { groupMessages, type MessageLog, type ReadMessages } from './messages.ts';
 import { burstMs, isNoise, minScore, type RankedMessage, rankOngoing, reportsFailure } from './rank.ts';
 import { type ExplainInput, isRunning, mayBeExplainedByLog, type Scope, type Source } from './scope.ts';
@@ -194,10 +195,15 @@ function toFact(message: RankedMessage, input: ExplainInput): Fact {
   return { text: formatQuote(quote, 'logged'), quote, at: Math.round(message.at - message.log.skewMs) };
 }
 
-const toQuote = ({ text, remark, log: { source } }: RankedMessage, input: ExplainInput): Quote => ({
-  author: sanitizeLine(source.name),
-  text: toQuotedText(remark === '' ? text : `${text} (${remark})`, source, input),
-});
+const toQuote = ({ text, remark, log: { source } }: RankedMessage, input: ExplainInput): Quote =>
+  quoteWhole([remark === '' ? text : `${text} (${remark})`], source, input);
+
+/** Quotes the first of an error's lines in short, and keeps all of them for the user's own terminal. */
+export function quoteWhole(lines: readonly string[], source: Source, input: ExplainInput): Quote {
+  const text = toQuotedText(lines[0] ?? '', source, input);
+  const whole = formatWholeError(lines, createRedactor(source, input));
+  return { author: sanitizeLine(source.name), text, ...keepWhole(text, whole) };
+}
 
 /** libpq begins every error with the address, which the finding already names. */
 const addressPrefixPattern = /connection to server at "[^"]*"(?: \([^)]*\))?, port \d+ failed: (?=FATAL|SSL)/g;

@@ -1,19 +1,18 @@
 /** Quotes the error of a container that has a finding, and adds the cause and the fix that the facts show. */
 
 import { sanitizeLine } from '../../base/format.ts';
-import { findErrorChain } from '../../logs/last-error.ts';
+import { findErrorChain, findFirstErrorBefore, findWholeError } from '../../logs/last-error.ts';
 import type { Explanation } from '../../model/evidence.ts';
 import { conditionOf, type Finding, idOf, problemsOf } from '../../model/finding.ts';
 import { adviseOnFailure } from '../../model/member-reasons.ts';
-import { findQuoteIn } from '../../model/quotes.ts';
+import { findQuoteIn, type Quote } from '../../model/quotes.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { findContainer } from '../../stack/causes/place.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
-import { extractMessage } from '../classify/error-list.ts';
 import { findEngineError, signalExitCodes } from '../explain/exits.ts';
 import { logTimeoutMs } from '../explain/messages.ts';
-import { createRedactor, toQuotedText } from '../explain/quotes.ts';
+import { createRedactor, quoteWhole, toQuotedText } from '../explain/quotes.ts';
 import { type ExplainInput, isRunning, type Source } from '../explain/scope.ts';
 import { Diagnostician } from './diagnose.ts';
 import { chooseCheckOutput, chooseError, selectLastWords, unwrapEngineError } from './error-lines.ts';
@@ -30,7 +29,7 @@ export type ExplainFailure = (
 
 type Input = ExplainInput & { readonly diagnostician: Diagnostician };
 /** An error, with the paths, programs and addresses to examine for its cause. */
-type ObservedError = ErrorLine & { readonly subjects: readonly Subject[] };
+type ObservedError = ErrorLine & { readonly subjects: readonly Subject[]; readonly quote?: Quote };
 
 /** An error that fails a health check recurs with each check, which by default is every 30 s. */
 const checkWindowMs = 40_000;
@@ -59,7 +58,7 @@ async function explainFailure(
     isShipped: input.snapshot.project?.isShipped === true,
     upCommand: upCommandOf(input.snapshot),
   };
-  const errors = await listErrors(finding, service, logExplanation, input);
+  const errors = await listErrors(finding, service, source, logExplanation, input);
   const [first, ...others] = errors;
   if (first === undefined) return logExplanation;
 
@@ -115,6 +114,7 @@ function needsDiagnosis(finding: Finding, source: Source, logExplanation: Explan
 async function listErrors(
   finding: Finding,
   service: FailingService,
+  source: Source,
   logExplanation: Explanation | null,
   input: ExplainInput,
 ): Promise<readonly ObservedError[]> {
@@ -142,16 +142,20 @@ async function listErrors(
   const logged = logExplanation === null ? await readLoggedErrors(finding, service, input) : [];
   const quoted = findQuoteIn(logExplanation?.quote ?? finding.evidence?.[0], logExplanation ?? finding);
   // If no error was read from the log, use the line that the explanation or the finding already quotes.
-  const logTexts = logged.length === 0 && quoted?.author === name ? [quoted.text] : logged;
-  return [...errors, ...logTexts.map((text) => toError('log', text))];
+  if (logged.length === 0 && quoted?.author === name)
+    return [...errors, { ...toError('log', quoted.text), quote: quoted }];
+  return [
+    ...errors,
+    ...logged.map((lines) => ({ ...toError('log', lines[0] ?? ''), quote: quoteWhole(lines, source, input) })),
+  ];
 }
 
-/** Returns the error with its innermost cause. Of a failed run without an error, it returns the last lines. */
+/** Returns the first error, the last, and its innermost cause, each with its details. Of a failed run without an error, it returns the last lines. */
 async function readLoggedErrors(
   finding: Finding,
   { name, details }: FailingService,
   input: ExplainInput,
-): Promise<readonly string[]> {
+): Promise<readonly (readonly string[])[]> {
   const { container } = details;
   const { state, exitCode } = container;
   if (state !== 'running' && (exitCode === 0 || signalExitCodes.includes(exitCode))) return [];
@@ -164,12 +168,13 @@ async function readLoggedErrors(
   const hasExited = state !== 'running' || isCrashLooping(container, log.now);
   const texts = selectLastWords(lines, details, hasExited);
   const error = chooseError(texts);
-  if (error !== null) return [...new Set([error, ...findErrorChain(texts).slice(-1)])].map(withoutJson);
+  if (error !== null) {
+    const chain = [hasExited ? findFirstErrorBefore(texts, error) : error, error, ...findErrorChain(texts).slice(-1)];
+    return [...new Set(chain)].map((line) => findWholeError(texts, line));
+  }
   if (state === 'running' || container.finishedAt == null) return [];
-  return texts.length === 0 ? ['(nothing)'] : texts.slice(-maxLastLines);
+  return texts.length === 0 ? [['(nothing)']] : texts.slice(-maxLastLines).map((text) => [text]);
 }
-
-const withoutJson = (line: string): string => (line.startsWith('{') && extractMessage(line)) || line;
 
 function quoteErrors(
   [first, ...others]: readonly [ObservedError, ...ObservedError[]],
@@ -179,16 +184,14 @@ function quoteErrors(
 ): Explanation {
   const { name, details } = source;
   const prefixes = { log: `${name} logs`, engine: 'the engine reports', 'health-check': 'the health check reports' };
-  const format = ({ origin, text }: ObservedError): string =>
-    `${prefixes[origin]}: ${toQuotedText(text, source, input)}`;
+  const format = ({ origin, text, quote }: ObservedError): string =>
+    `${prefixes[origin]}: ${quote?.text ?? toQuotedText(text, source, input)}`;
   const needsAdvice = finding.fix === undefined && finding.code === 'containers.not-running';
   return {
     ...idOf({ ...finding, member: name }),
     quote: format(first),
     ...(others.length > 0 && { otherQuotes: others.map(format) }),
-    quotes: [first, ...others]
-      .filter(({ origin }) => origin === 'log')
-      .map(({ text }) => ({ author: name, text: toQuotedText(text, source, input) })),
+    quotes: [first, ...others].map(({ quote }) => quote).filter((quote) => quote !== undefined),
     ...(needsAdvice && { fix: adviseOnFailure(name, details?.startError) }),
     ...(first.origin !== 'health-check' && input.findKnownFix(toQuotedText(first.text, source, input), source, input)),
   };

@@ -4,7 +4,7 @@ import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import type { SystemName } from '../../base/topology.ts';
-import { parseLogLevel } from '../../logs/levels.ts';
+import { parseLogLevel } from '../../logs/entry/levels.ts';
 import type { ProbedMember } from '../../model/by-system.ts';
 import type { RecurringLogLine } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';

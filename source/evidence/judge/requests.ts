@@ -7,7 +7,6 @@ import { createReason } from '../../model/member-reasons.ts';
 import { cite, formatQuote, type Quote } from '../../model/quotes.ts';
 import type { CauseState } from '../../systems/contract/diagnosis/work.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
-import { summarizeError } from '../classify/error-list.ts';
 import { isLongRun, isOverdue, measureRun, minFailures } from '../classify/recurrence.ts';
 import {
   comparedSeconds,
@@ -20,7 +19,7 @@ import {
   type ResponseSecond,
 } from '../classify/responses.ts';
 import { toLastSeen, unknowableMs } from './last-seen.ts';
-import { type Period, quoteLog, startUpMs } from './symptoms.ts';
+import { type Period, quoteLog, quoteLoggedError, startUpMs } from './symptoms.ts';
 
 /** What is known about the end of the last failure, apart from the service's answers. */
 export type Ending = {
@@ -178,7 +177,7 @@ function quoteErrorsAt(log: ClassifiedLog, loggedAt: number): readonly Quote[] {
   const { lines, skewMs } = log.source;
   const around = lines.filter(({ at }) => Math.abs(at - skewMs - loggedAt) < 1_000).slice(-200);
   const errors = findErrorChain(around.map(({ text }) => text));
-  return errors.map((error) => quoteLog(log, summarizeError(log.redact(error))));
+  return errors.map((error) => quoteLoggedError(log, error));
 }
 
 /** Names a service that keeps logging errors, although nothing shows that its work fails. */
@@ -192,6 +191,6 @@ export function noteErrorLines(log: ClassifiedLog, { since, now }: Period): Find
   const text = `${log.name} has logged at least ${plural(times.length, 'error')}, the last ${age} ago`;
   const chain = quoteErrorsAt(log, lastAt);
   const last = log.errorLines.lines.at(-1)?.text ?? '';
-  const quotes = chain.length > 0 ? chain : [quoteLog(log, summarizeError(log.redact(last)))];
+  const quotes = chain.length > 0 ? chain : [quoteLoggedError(log, last)];
   return { ...createReason('containers.logging-errors', 'ok', log.name, text), ...cite(...quotes) };
 }

@@ -1,13 +1,16 @@
 /** Judges a client that shows no database error: it refuses its requests, or waits and never starts. */
 
 import { clip, formatDuration, sanitizeLine } from '../../base/format.ts';
+import { findWholeError } from '../../logs/last-error.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
-import { cite, type Quote } from '../../model/quotes.ts';
+import { cite, keepWhole, type Quote } from '../../model/quotes.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
+import { summarizeError } from '../classify/error-list.ts';
 import { toLineTemplate } from '../classify/log-entries.ts';
 import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
 import { sumResponses } from '../classify/responses.ts';
+import { formatWholeError } from '../classify/whole-error.ts';
 
 /** `since` is when the servers last started or recovered. Both times are by our clock. */
 export type Period = { readonly since: number; readonly now: number };
@@ -24,10 +27,16 @@ const dependencyPattern = new RegExp(
   'i',
 );
 
-export const quoteLog = ({ name, redact }: ClassifiedLog, text: string): Quote => ({
-  author: name,
-  text: clip(redact(sanitizeLine(text)), 300),
-});
+/** `stored` is what may be stored of the line. */
+export function quoteLog({ name, redact, source }: ClassifiedLog, line: string, stored = line): Quote {
+  const text = clip(redact(sanitizeLine(stored)), 300);
+  const lines = source.lines.map((logged) => logged.text);
+  return { author: name, text, ...keepWhole(text, formatWholeError(findWholeError(lines, line), redact)) };
+}
+
+/** Quotes an error, whose values are shown but not stored. */
+export const quoteLoggedError = (log: ClassifiedLog, line: string): Quote =>
+  quoteLog(log, line, summarizeError(log.redact(line)));
 
 /**
  * Reports a web server whose set-up makes it refuse requests with 4xx (see classify/refusals.ts). One wrong request

@@ -15,12 +15,11 @@ import { upCommandOf } from '../../stack/project-rules.ts';
 import { allAddressesRefused } from '../../systems/advice/client-errors/network.ts';
 import { createReadFailureCollector } from '../../systems/clients/read-failures.ts';
 import type { ClassifiedLog } from '../classify/classified-log.ts';
-import { summarizeError } from '../classify/error-list.ts';
 import { findClientErrors } from '../classify/occurrences.ts';
 import { minFailures } from '../classify/recurrence.ts';
 import type { Diagnostician, NetworkInput } from '../failures/diagnose.ts';
 import type { FailingService, NetworkSubject } from '../failures/types.ts';
-import { quoteLog } from '../judge/symptoms.ts';
+import { quoteLoggedError } from '../judge/symptoms.ts';
 import { sameRequestMs } from '../upstreams.ts';
 import { listRoutedContainers } from './proxies.ts';
 
@@ -66,7 +65,7 @@ export function listHops(log: ClassifiedLog, containers: readonly ContainerDetai
     if (!isUnresolved(failures, log) || findClientErrors([{ at: 0, text }], details.env).length > 0) continue;
 
     const failedAt = failures.at(-1) ?? 0;
-    const citation = cite(quoteLog(log, summarizeError(log.redact(sanitizeLine(text)))));
+    const citation = cite(quoteLoggedError(log, sanitizeLine(text)));
     const needsListener = subject !== null && (subject.kind === 'name' || /refused/i.test(text));
     // A URL in a variable may be meant for the browser, so it is a suspect only while the service's requests fail.
     const suspects = log.lastFailure === null ? [] : listVariableAddresses(details);

@@ -4,7 +4,9 @@
  */
 
 import { StackError } from '../../base/errors.ts';
+import { wholeError } from '../../base/finding.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
+import { keepWhole } from '../../model/quotes.ts';
 import type { LogSigns, ServiceExit, ServiceObservation } from '../../model/service.ts';
 import type { ContainerDetails, ContainerEvent } from '../../platform/container.ts';
 import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
@@ -132,7 +134,8 @@ export class ServiceRun {
       closedMs: closedAt === null ? null : Math.round(now - closedAt),
       log,
       exits: hasExited ? await this.#readExits(details, lines, context) : [],
-      lastWords: this.observed?.lastWords ?? (lastSigns && { error: lastSigns.error }),
+      lastWords:
+        this.observed?.lastWords ?? (lastSigns && { error: lastSigns.error, ...keepWhole('', lastSigns[wholeError]) }),
     };
     this.#setPace(service, this.observed);
   }

@@ -1,6 +1,7 @@
 /** Probes the containers that applications use as their database, but that are no members: Pgpool-II, PgCat, Envoy. */
 
 import { fallbackOnStackError } from '../../base/errors.ts';
+import { wholeError } from '../../base/finding.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { createLogRedactor } from '../../base/redact/log-redactor.ts';
 import { displayName } from '../../base/replicas.ts';
@@ -11,7 +12,7 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { EntryPointRow } from '../../model/evidence.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
-import { cite } from '../../model/quotes.ts';
+import { cite, keepWhole } from '../../model/quotes.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { classifyError, isRoutineError } from '../../systems/advice/client-errors/classify.ts';
 import { expensiveCheckIntervalMs, notProbed } from '../../systems/contract/diagnosis/inspection.ts';
@@ -161,5 +162,8 @@ function toFinding(
     fix && sanitizeLine(fix),
   );
   if (why === undefined) return { ...finding, evidence: [`a new connection gets: ${row.detail}`] };
-  return { ...finding, ...cite({ author: why.client ?? row.member, text: why.text }) };
+  return {
+    ...finding,
+    ...cite({ author: why.client ?? row.member, text: why.text, ...keepWhole(why.text, why[wholeError]) }),
+  };
 }

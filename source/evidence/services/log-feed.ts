@@ -130,14 +130,14 @@ export class StackLogFeed implements LogFeed {
     const lines = await readLogLines({ platform, id: container.id }, { tail: olderLineCount });
     const end = source.lines[0]?.at ?? windowStart;
     const isOwnLine = createOwnLineTest();
-    log.olderLines = lines.filter(({ at, text }) => !isOwnLine(text) && at < end);
+    log.setOlderLines(lines.filter(({ at, text }) => !isOwnLine(text) && at < end));
     this.#onChange();
   }
 }
 
-/** Only the lines that are shown are parsed and redacted. */
+/** Only the entries that are shown are parsed and redacted. */
 function mergeLastLines(logs: readonly ServiceLog[], count: number, until: number): readonly RecentLine[] {
-  const tails = logs.flatMap((log) => log.listLast(count, until).map((line) => ({ log, line })));
-  tails.sort((a, b) => a.line.at - a.log.source.skewMs - (b.line.at - b.log.source.skewMs));
-  return tails.slice(-count).map(({ log, line }) => log.toRecentLine(line));
+  const tails = logs.flatMap((log) => log.listLast(count, until).map((entry) => ({ log, entry })));
+  tails.sort((a, b) => a.entry.at - a.log.source.skewMs - (b.entry.at - b.log.source.skewMs));
+  return tails.slice(-count).map(({ log, entry }) => log.toRecentLine(entry));
 }

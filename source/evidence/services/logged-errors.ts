@@ -1,7 +1,8 @@
 /** Groups the errors in one application's log. They are shown, and never judged. */
+import { createLineMasker } from '../../base/redact/log-redactor.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
-import { findLastError } from '../../logs/last-error.ts';
-import { parseLogLine } from '../../logs/parse-line.ts';
+import { formatHeadline, type LogEntry, readLogEntry } from '../../logs/entry/entry.ts';
+import { formatField } from '../../logs/entry/summary.ts';
 import type { TimedLine } from '../../platform/log-lines.ts';
 
 /** `lines` are those of the last occurrence, and are not redacted. The times are by the engine's clock. */
@@ -26,27 +27,20 @@ export function countError(groups: Map<string, ErrorGroup>, lines: readonly Time
   if (groups.size > maxGroups && quietest !== undefined) groups.delete(quietest);
 }
 
-const errorField = /^(?:err|error|exception)$/i;
+/** The key of an object may show that its values are secret, so JSON is masked before it is taken apart. */
+const maskLine = createLineMasker([]);
 
-/** Returns the line that names the error. In Python, that is the last one. */
-export function findHeadline(lines: readonly TimedLine[]): string {
-  const texts = lines.map(({ text }) => stripEscapeSequences(text));
-  const [first = '', ...rest] = texts;
-  const { message, fields, format } = parseLogLine(first);
-  if (format === 'json') {
-    const cause = fields.find(([name]) => errorField.test(name))?.[1] ?? '';
-    const parts = [message, parseLogLine(cause).message].map((part) => part.split('\n', 1)[0]);
-    return [...new Set(parts.filter(Boolean))].join(': ') || first;
-  }
+export const readTimedEntry = (lines: readonly TimedLine[]): LogEntry =>
+  readLogEntry(
+    lines.map(({ text }) => stripEscapeSequences(text)).map((text) => (text.includes('{') ? maskLine(text) : text)),
+  );
 
-  const isTraceback = texts.some((text) => text.startsWith('Traceback ('));
-  return (isTraceback ? rest.findLast((text) => /^\w/.test(text)) : findLastError(rest)) ?? message;
-}
+/** Returns the entry's message with its error. */
+export const findHeadline = (lines: readonly TimedLine[]): string =>
+  formatHeadline(readTimedEntry(lines)) || (lines[0]?.text ?? '');
 
-/** Returns the whole entry, if it says more than its headline. A JSON logger escapes the line breaks of a stack. */
+/** Returns what the entry says beyond its headline: its further lines, and then its fields. */
 export function listStackLines(lines: readonly TimedLine[], redact: (text: string) => string): readonly string[] {
-  const texts = lines.map(({ text }) => stripEscapeSequences(text));
-  const { fields, format } = parseLogLine(texts[0] ?? '');
-  if (format === 'json') return fields.flatMap(([name, value]) => redact(`${name}=${value}`).split(/\n|\\n/));
-  return texts.length > 1 ? texts.map(redact) : [];
+  const { body, fields } = readTimedEntry(lines);
+  return [...body, ...fields.filter(({ isMinor }) => !isMinor).map(formatField)].map(redact);
 }

@@ -1,11 +1,12 @@
-/** The last lines and the errors of one container. Only what is asked for is parsed in full and redacted. */
+/** The last entries and the errors of one container. Only what is asked for is parsed in full and redacted. */
 
 import { displayName } from '../../base/replicas.ts';
 import { type Container, isApplication } from '../../base/topology.ts';
-import { stripEscapeSequences } from '../../logs/ansi.ts';
-import { createMultilineEntryTracker } from '../../logs/entries.ts';
+import { readEntryLevel } from '../../logs/entry/entry.ts';
+import { createEntryStartTest, groupLogLines } from '../../logs/entry/grouping.ts';
+import { isErrorLevel } from '../../logs/entry/levels.ts';
+import { joinSummary, summarizeEntry } from '../../logs/entry/summary.ts';
 import { createOwnLineTest } from '../../logs/own-statements.ts';
-import { parseForDisplay } from '../../logs/request-line.ts';
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { createDeferredCall } from '../../monitor/deferred-call.ts';
 import type { FollowedLog } from '../../monitor/types.ts';
@@ -13,7 +14,7 @@ import type { TimedLine } from '../../platform/log-lines.ts';
 import { isErrorLine } from '../classify/error-lines.ts';
 import { findClientErrors } from '../classify/occurrences.ts';
 import { logWindowMs } from '../observe/log-source.ts';
-import { countError, type ErrorGroup, findHeadline, listStackLines } from './logged-errors.ts';
+import { countError, type ErrorGroup, findHeadline, listStackLines, readTimedEntry } from './logged-errors.ts';
 import type { LoggedError, RecentLine } from './types.ts';
 
 type Options = {
@@ -26,27 +27,35 @@ type Options = {
 /** An entry may continue in the next batch of lines. */
 const entryWaitMs = 600;
 const maxEntryLines = 60;
+/** Enough to fill the pane of a tall terminal, also if most are repeats. */
+const maxEntries = 1_000;
+
+/** `skipped` counts the lines that were left out of the middle of a long entry. `shown` caches its row. */
+type KeptEntry = { readonly at: number; readonly lines: TimedLine[]; skipped: number; shown?: RecentLine | undefined };
+
+const toKeptEntry = (lines: readonly TimedLine[]): KeptEntry => ({
+  at: lines[0]?.at ?? 0,
+  lines: [...lines],
+  skipped: 0,
+});
 
 export class ServiceLog {
   readonly source: FollowedLog;
   container: Container;
-  /** Lines from before those that the source reads. */
-  olderLines: readonly TimedLine[] = [];
 
   readonly #options: Options;
-  readonly #trackEntry = createMultilineEntryTracker();
+  readonly #startsEntry = createEntryStartTest();
+  readonly #entries: KeptEntry[] = [];
+  /** Entries from before those that the source reads. */
+  #olderEntries: readonly KeptEntry[] = [];
   readonly #isOwnLine = createOwnLineTest();
-  /** The lines that paws-top's own statements have caused in a member's log, which are not shown. */
-  readonly #ownLines = new WeakSet<TimedLine>();
   readonly #groups = new Map<string, ErrorGroup>();
-  readonly #shownLines = new WeakMap<TimedLine, RecentLine>();
   readonly #shownErrors = new WeakMap<ErrorGroup, LoggedError>();
   readonly #closeLater = createDeferredCall(() => {
-    this.#closeError();
-    this.#options.onChange();
+    if (this.#closeEntry()) this.#options.onChange();
   });
-  /** The lines of the last error, while more may follow. It is counted once another entry begins, or after a pause. */
-  #openError: TimedLine[] | null = null;
+  /** An application's last entry, while more lines may follow. It is counted once another begins, or after a pause. */
+  #openEntry: KeptEntry | null = null;
 
   constructor(options: Options) {
     this.#options = options;
@@ -56,31 +65,31 @@ export class ServiceLog {
     this.#add(this.source.lines);
   }
 
-  /** Returns at most `count` lines up to a time by our clock. They are not redacted. */
-  listLast(count: number, until: number): TimedLine[] {
-    const { lines, skewMs } = this.source;
-    const last: TimedLine[] = [];
-    for (const part of [lines, this.olderLines]) {
+  setOlderLines(lines: readonly TimedLine[]): void {
+    this.#olderEntries = groupLogLines(lines).map(toKeptEntry);
+  }
+
+  /** Returns at most `count` entries up to a time by our clock. They are not redacted. */
+  listLast(count: number, until: number): KeptEntry[] {
+    const last: KeptEntry[] = [];
+    for (const part of [this.#entries, this.#olderEntries]) {
       for (let index = part.length - 1; index >= 0 && last.length < count; index--) {
-        const line = part[index];
-        if (line !== undefined && line.at - skewMs <= until && !this.#ownLines.has(line)) last.push(line);
+        const entry = part[index];
+        if (entry !== undefined && entry.at - this.source.skewMs <= until) last.push(entry);
       }
     }
     return last.reverse();
   }
 
-  toRecentLine(line: TimedLine): RecentLine {
-    const cached = this.#shownLines.get(line);
-    if (cached !== undefined) return cached;
+  toRecentLine(kept: KeptEntry): RecentLine {
+    if (kept.shown !== undefined) return kept.shown;
 
-    // A progress bar overwrites itself after each carriage return.
-    const visible = stripEscapeSequences(line.text.slice(line.text.lastIndexOf('\r') + 1));
-    const { level, message, fields, format } = parseForDisplay(visible);
-    const pairs = format === 'json' ? fields.map(([name, value]) => `${name}=${value}`) : [];
-    const text = sanitizeForTerminal(this.#options.redact([message, ...pairs].join(' ')));
-    const shown = { service: displayName(this.container), at: line.at, level, text };
-    this.#shownLines.set(line, shown);
-    return shown;
+    const entry = readTimedEntry(kept.lines);
+    const summary = summarizeEntry(entry, kept.skipped);
+    const text = sanitizeForTerminal(this.#options.redact(joinSummary(summary)));
+    const line = { service: displayName(this.container), at: kept.at, level: entry.level, text };
+    kept.shown = summary.more === '' ? line : { ...line, more: summary.more };
+    return kept.shown;
   }
 
   listErrors(now: number): readonly LoggedError[] {
@@ -98,38 +107,38 @@ export class ServiceLog {
   }
 
   #add(lines: readonly TimedLine[]): void {
-    // The diagnosis explains a member's errors.
-    if (isApplication(this.container)) for (const line of lines) this.#classify(line);
-    else for (const line of lines) if (this.#isOwnLine(line.text)) this.#ownLines.add(line);
+    // The lines that paws-top's own statements have caused in a member's log are not shown.
+    for (const line of lines) if (isApplication(this.container) || !this.#isOwnLine(line.text)) this.#addLine(line);
+    this.#entries.splice(0, this.#entries.length - maxEntries);
     this.#closeLater.stop();
-    if (this.#openError !== null) this.#closeLater.schedule(entryWaitMs);
+    if (this.#openEntry !== null && isError(this.#openEntry)) this.#closeLater.schedule(entryWaitMs);
     this.#options.onChange();
   }
 
-  #classify(line: TimedLine): void {
-    const timestamp = { ms: line.at, ns: 0 };
-    // The tracker returns the time of the entry's first line, which is another object if this line continues an entry.
-    const isContinuation = this.#trackEntry(Buffer.from(line.text), timestamp) !== timestamp;
-    if (isContinuation && !this.#isNextTraceback(line)) {
-      // Both ends of a long stack matter.
-      if (this.#openError?.length === maxEntryLines) this.#openError.splice(maxEntryLines / 2, 1);
-      this.#openError?.push(line);
+  #addLine(line: TimedLine): void {
+    const last = this.#entries.at(-1);
+    if (this.#startsEntry(line) || last === undefined) {
+      this.#closeEntry();
+      const entry = toKeptEntry([line]);
+      this.#entries.push(entry);
+      // The diagnosis explains a member's errors.
+      if (isApplication(this.container)) this.#openEntry = entry;
       return;
     }
 
-    this.#closeError();
-    if (isErrorLine(line.text)) this.#openError = [line];
+    // Both ends of a long stack matter.
+    if (last.lines.length === maxEntryLines) last.skipped += last.lines.splice(maxEntryLines / 2, 1).length;
+    last.lines.push(line);
+    last.shown = undefined;
   }
 
-  /** Python announces a chained traceback, and leaves a blank line before it. Without that, it is another error. */
-  #isNextTraceback(line: TimedLine): boolean {
-    const isTraceback = ({ text }: TimedLine): boolean => text.startsWith('Traceback (');
-    return isTraceback(line) && this.#openError?.some(isTraceback) === true && this.#openError.at(-1)?.text !== '';
-  }
-
-  #closeError(): void {
-    if (this.#openError !== null) countError(this.#groups, this.#openError);
-    this.#openError = null;
+  /** Returns whether the entry was an error. */
+  #closeEntry(): boolean {
+    const entry = this.#openEntry;
+    this.#openEntry = null;
+    if (entry === null || !isError(entry)) return false;
+    countError(this.#groups, entry.lines);
+    return true;
   }
 
   #toLoggedError(group: ErrorGroup): LoggedError {
@@ -149,3 +158,7 @@ export class ServiceLog {
     return error;
   }
 }
+
+const isError = ({ lines }: KeptEntry): boolean =>
+  isErrorLine(lines[0]?.text ?? '') ||
+  (lines.length > 1 && isErrorLevel(readEntryLevel(lines.map(({ text }) => text))));

@@ -1,6 +1,7 @@
 /** What the live screen shows about services beyond the report. All shown texts are redacted, and none is recorded. */
 import type { LogLevel } from '../../logs/types.ts';
 
+/** The row of one entry. */
 export type RecentLine = {
   /** The container's display name. */
   readonly service: string;
@@ -8,6 +9,8 @@ export type RecentLine = {
   readonly at: number;
   readonly level: LogLevel | null;
   readonly text: string;
+  /** Like `+40 lines`; absent if the entry has only one. */
+  readonly more?: string;
 };
 
 export type LogExcerpt = {

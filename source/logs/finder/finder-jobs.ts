@@ -15,21 +15,22 @@ export type SearchControlArray = Int32Array<SharedArrayBuffer>;
 /** Result per line. `none`: not tested, e.g. because the text was moved meanwhile; `miss`: no match; `hit`: match. */
 export const lineMatchCodes = { none: 0, miss: 1, hit: 2 } as const;
 
-export type RegexSpec = { readonly source: string; readonly flags: string };
+/** With `isNegated`, the entries that do not match are the hits. */
+export type RegexSpec = { readonly source: string; readonly flags: string; readonly isNegated?: boolean };
 
 export type MatchRanges = readonly (readonly [number, number])[];
 
 /** Shared memory for searching a log buffer. It is sent to a worker once and reused, so that jobs allocate no memory. */
 export type SearchWorkspace = {
-  readonly lines: Omit<SharedLogMemory, 'chunks'>;
+  readonly lines: Pick<SharedLogMemory, 'chunk' | 'offset' | 'length' | 'next'>;
   /** The slots to test; `results` receives the result for each. */
   readonly slots: Int32Array<SharedArrayBuffer>;
   readonly results: Uint8Array<SharedArrayBuffer>;
 };
 
 /**
- * `slots` tests buffered lines by their index, and is answered by `tested`. `texts` tests strings, and is answered by
- * `verdicts`. `marks` finds the ranges to highlight in strings, and is answered by `marks`.
+ * `slots` tests buffered entries by their first line, and is answered by `tested`. `texts` tests entries whose lines
+ * are joined by line breaks, and is answered by `verdicts`. `marks` finds the ranges to highlight in strings, and is answered by `marks`.
  */
 export type SearchJobInput =
   | {

@@ -7,7 +7,7 @@ const batchLength = 1_000_000;
 
 /** Runs a regular expression in a worker thread, so that no pattern can hang the process. */
 export type RegexMatcher = {
-  /** Returns for each text whether it matches, ignoring colour codes. Concurrent calls are queued. */
+  /** Takes each entry's lines, joined by line breaks, and returns whether the entry matches. Concurrent calls are queued. */
   test(texts: readonly string[]): Promise<readonly boolean[]>;
   close(): void;
 };

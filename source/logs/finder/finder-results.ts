@@ -14,7 +14,7 @@ export type SlotMatchResults = {
   clear(): void;
 };
 
-/** `seq` is the buffer's column of sequence numbers. Evicting a line resets its number, which invalidates its result. */
+/** `seq` is the buffer's column `revision`. It changes when an entry grows or is evicted, which invalidates its result. */
 export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number): SlotMatchResults {
   const resultBySlot = new Uint8Array(seq.length);
   /** By slot: the sequence number of the line that the result is for. */

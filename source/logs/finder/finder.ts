@@ -65,7 +65,7 @@ class WorkerLogFinder implements LogFinder {
     this.#thread = thread;
     this.#buffer = buffer;
     this.#shared = buffer.shared;
-    this.#matchResults = createSlotMatchResults(this.#shared.seq, maxLinesPerJob);
+    this.#matchResults = createSlotMatchResults(this.#shared.revision, maxLinesPerJob);
     this.#allSlots = new Int32Array(this.#shared.seq.length);
     this.matches = this.#matchResults.isHit;
   }
@@ -222,16 +222,13 @@ class WorkerLogFinder implements LogFinder {
   }
 }
 
-/** Matches the lines to keep, so that a line stays hidden until it has been tested. A bare `!` keeps all. */
-const negate = ({ source, flags }: RegexSpec): RegexSpec => ({
-  source: source === '' ? '^' : `^(?![^]*?(?:${source}))`,
-  flags,
-});
+/** Matches the entries to keep, so that an entry stays hidden until it has been tested. A bare `!` keeps all. */
+const negate = (expression: RegexSpec): RegexSpec => ({ ...expression, isNegated: expression.source !== '' });
 
-function createWorkspace({ chunk, offset, length, seq }: SharedLogMemory): SearchWorkspace {
+function createWorkspace({ chunk, offset, length, next }: SharedLogMemory): SearchWorkspace {
   const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * Int32Array.BYTES_PER_ELEMENT));
   const results = new Uint8Array(new SharedArrayBuffer(maxLinesPerJob));
-  return { lines: { chunk, offset, length, seq }, slots, results };
+  return { lines: { chunk, offset, length, next }, slots, results };
 }
 
 /** Enough for the texts on screen plus a few screens of scrolling in each direction. */

@@ -9,7 +9,7 @@ import { listAllContainersOn, selectUninspected } from '../../platform/listing.t
 import type { Platform } from '../../platform/platform.ts';
 import { isInspected, isUninspected } from '../../platform/platform.ts';
 import { findStack } from '../../systems/find/stacks.ts';
-import { createMultilineEntryTracker } from '../entries.ts';
+import { createMultilineEntryTracker } from '../entry/grouping.ts';
 import { createLogMasker, withMaskedLines } from '../mask.ts';
 import { assignLogReplicaNames, formatLogSourceName, isLogSourceSelected, toLogOrigin } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';

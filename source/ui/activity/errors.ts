@@ -1,3 +1,4 @@
+import { wholeError } from '../../base/finding.ts';
 import { formatAge, formatCount, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { StackView } from '../../model/view.ts';
 import type { Pane, ListedError as Row } from '../../systems/contract/pane.ts';
@@ -51,7 +52,7 @@ export function describeError(row: Row | undefined): RowDetails | null {
   return {
     title: ['Error', row.kind === 'unknown' ? (row.client ?? row.kind) : row.kind],
     facts: [
-      ['error', row.text],
+      ['error', row[wholeError] ?? row.text],
       ['statement', row.statement ?? ''],
       ['client', row.client ?? ''],
       ['server', row.member ?? row.address ?? ''],

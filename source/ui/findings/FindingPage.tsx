@@ -1,4 +1,5 @@
 import { describeCode, type Finding, fixOf, isExplainedNote, problemsOf, shownLevelOf } from '../../model/finding.ts';
+import { showWhole } from '../../model/quotes.ts';
 import { listContext } from '../../stack/causes/explanations.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
@@ -54,18 +55,20 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   }
 
   const { finding, consequences } = shown;
+  const quotes = [finding, ...consequences].flatMap((other) => other.quotes ?? []);
+  const toWhole = (line: string): string => showWhole(line, { quotes });
   const offer = findFixOffer(finding, model);
   const others = causes.filter((cause) => cause !== shown).map((cause) => cause.finding.text);
   const lines = [
     ...drawField('cause', [finding.text], 'strong', adviceSpans),
-    ...drawField('evidence', finding.evidence ?? []),
+    ...drawField('evidence', (finding.evidence ?? []).map(toWhole)),
     ...drawField('fix', [fixOf(finding)], 'strong', adviceSpans),
     ...drawField(
       'action',
       offer === null ? [] : [`Enter: ${offer.label}${offer.intent.ui === 'repeat-request' ? '' : ' …'}`],
       'strong',
     ),
-    ...drawField('context', listContext([finding, ...consequences])),
+    ...drawField('context', listContext([finding, ...consequences]).map(toWhole)),
     ...drawField(
       'leads to',
       consequences.map(({ text }) => text),

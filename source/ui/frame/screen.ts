@@ -112,7 +112,8 @@ export type LayerViews = {
   readonly listNodeKeys: (view: StackView | null) => readonly string[];
 };
 
-export type LogPageProps = LayerProps<'log'> & ModelPart<'now'> & { readonly logs: LogPipeline };
+export type LogPageProps<Kind extends 'log' | 'log-entry' = 'log' | 'log-entry'> = LayerProps<Kind> &
+  ModelPart<'now'> & { readonly logs: LogPipeline };
 export type LogDialogProps = Readonly<{ layer: LogDialogLayer; logs: LogPipeline; state: UiState }>;
 
 /** The log data and its components. It is loaded when the first log is opened. */

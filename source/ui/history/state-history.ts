@@ -5,7 +5,7 @@ import type { Layer, UiState } from '../layers.ts';
 
 /** The layers (pages and dialogs) that can show a past state. `undefined` is the overview, with no layer open. */
 const historyLayers: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'detail', 'events']);
-const layersKeptInHistory: ReadonlySet<Layer['kind']> = new Set(['detail', 'events', 'help', 'log']);
+const layersKeptInHistory: ReadonlySet<Layer['kind']> = new Set(['detail', 'events', 'help', 'log', 'log-entry']);
 
 /** Whether the top layer can show the stack as it was at an earlier time. */
 export const isHistoryLayerOnTop = (layers: UiState['layers']): boolean => historyLayers.has(layers.at(-1)?.kind);

@@ -9,6 +9,7 @@ import { Frame, useFrameInside } from '../components/Frame.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { toLayerTarget } from '../components/MouseArea.tsx';
 import type { LogPageProps, LogsModel } from '../frame/screen.ts';
+import { EntryView } from './EntryView.tsx';
 import { createFilteredLogView, type FilteredLogView } from './filtered-log-view.ts';
 import { LogDialog, logServiceNames } from './LogDialog.tsx';
 import { createLogGutter, drawLogLine } from './log-line.ts';
@@ -16,13 +17,25 @@ import { type LogPage, layOutLogPage } from './log-page.ts';
 import { createLogPainter } from './log-painter.ts';
 import { createTimestampFormatter } from './log-timestamp.ts';
 import { emptyLogMessages, logStatusLine, logStreamError, logTitleAndPosition } from './log-title.ts';
-import type { LogLayer } from './log-types.ts';
+import type { LogDisplayOptions, LogLayer } from './log-types.ts';
 import { createLogRepeats, type LogRepeats } from './repeats.ts';
+import { findLogLayer, listShownServices } from './state-logs.ts';
 
-export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogView, Dialog: LogDialog });
+export const createLogsModel = (logs: LogPipeline): LogsModel => ({ logs, Page: LogOrEntry, Dialog: LogDialog });
+
+function LogOrEntry({ layer, ...props }: LogPageProps) {
+  return layer.kind === 'log' ? <LogView layer={layer} {...props} /> : <EntryAboveLog layer={layer} {...props} />;
+}
+
+/** The keys of an opened entry move through the log below it, so that log's layout is reported too. */
+function EntryAboveLog({ layer, logs, state }: LogPageProps<'log-entry'>) {
+  const log = findLogLayer(state);
+  useKeyLayout({ log: log && { ids: [], ...filterLog(log, state.logDisplay, logs, null).layout } });
+  return <EntryView layer={layer} message={log?.message ?? null} />;
+}
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
+function LogView({ layer, logs, view: stackView, state, now }: LogPageProps<'log'>) {
   const theme = use(ThemeContext);
   const display = state.logDisplay;
   const body = useArea();
@@ -32,8 +45,8 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   const pattern = finder.state?.error === null && !isHidingSearch(finder.state.pattern) ? finder.state.pattern : null;
   // A search must be able to stop at every match, and raw mode shows the log as it is.
   const allRepeats = useMemo(() => createLogRepeats(buffer), [buffer]);
-  const repeats = pattern === null && !display.raw ? allRepeats : null;
-  const filtered = filterLog(layer, display.context, logs, repeats);
+  const repeats = pattern === null && !display.raw && layer.focus === null ? allRepeats : null;
+  const filtered = filterLog(layer, display, logs, repeats);
 
   // The page's height depends on whether there is a status line. That line's hint about a match that is out of sight
   // is not known yet, but it appears only during a search, which has a status line anyway.
@@ -49,7 +62,7 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   });
   const shownSources = follower.sources
     .map(({ source }) => source)
-    .filter((source) => isLogSourceSelected(source, layer.services));
+    .filter((source) => isLogSourceSelected(source, listShownServices(layer)));
 
   const gutter = createLogGutter(shownSources, stamps, body.columns, stackView);
   const columns = Math.max(1, inside.columns - gutter.columns);
@@ -64,14 +77,14 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   const heightOf = (slot: number) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot));
   const page = layOutLogPage(layer, buffer, filtered, rows, heightOf);
 
-  const marked = new Set(layer.marked.filter((line) => buffer.contains(line)).map((line) => line.slot));
+  const marked = new Set(layer.marked.filter((line) => buffer.contains(line)).map((line) => buffer.head(line.slot)));
   const isSearching = pattern !== null;
   /** For each row, the index of the log line that it belongs to. */
   const lineIndexByRow: number[] = [];
   const painted = page.slots.flatMap((slot, index) => {
-    const hit = isSearching && finder.matches(slot);
+    const hit = isSearching && finder.matches(buffer.head(slot));
     const context = isSearching && layer.onlyMatches && !hit;
-    const flags = { marked: marked.has(slot), hit, cursor: slot === page.cursor, context };
+    const flags = { marked: marked.has(buffer.head(slot)), hit, cursor: slot === page.cursor, context };
     const drawn = drawLogLine(slot, flags, { buffer, gutter, painter, theme, columns: inside.columns });
     for (const _ of drawn) lineIndexByRow.push(index);
     return drawn;
@@ -100,23 +113,41 @@ function LogView({ layer, logs, view: stackView, state, now }: LogPageProps) {
   return <Frame title={title} corner={corner} rows={content} targetAt={targetAt} />;
 }
 
-/** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
-function filterLog(layer: LogLayer, context: number, logs: LogPipeline, repeats: LogRepeats | null): FilteredLogView {
-  const { buffer, finder, follower } = logs;
-  const { services, levels, onlyMatches } = layer;
+/** Filters the buffer by the layer's focus, or else by its services, its levels and the mutes, and by the search if it is valid and matches-only mode is on. */
+function filterLog(
+  layer: LogLayer,
+  { context, raw }: LogDisplayOptions,
+  logs: LogPipeline,
+  repeats: LogRepeats | null,
+): FilteredLogView {
+  const { buffer, finder, follower, focused, muted } = logs;
+  const { levels, onlyMatches, focus } = layer;
+  const services = listShownServices(layer);
   const selected = follower.sources.filter(({ source }) => isLogSourceSelected(source, services));
   const sources = services === null ? null : new Set(selected.map(({ source }) => source.index));
   const search = finder.state;
   const matches = search !== null && search.error === null ? (slot: number) => finder.matches(slot) : null;
+  if (focus !== null)
+    return createFilteredLogView(buffer, {
+      sources,
+      levels: null,
+      includes: focused.passes,
+      isUnfolded: raw,
+      matches,
+      context: null,
+    });
+
   const searchContext = onlyMatches ? context : null;
   // The lines of a paused page stay, even if they are repeated meanwhile.
   const pausedAt = layer.cursor === null ? Infinity : layer.pausedAt;
   return createFilteredLogView(buffer, {
     sources,
     levels,
+    includes: (head) => !muted.passes(head),
+    isUnfolded: raw,
     matches,
     context: isHidingSearch(layer.filter) ? 0 : searchContext,
-    isFolded: (position) => repeats?.isRepeated(position, pausedAt) === true,
+    isRepeated: (position) => repeats?.isRepeated(position, pausedAt) === true,
   });
 }
 

@@ -13,13 +13,20 @@ const logKeyHandler: KeyHandler<LogIntent> = {
   reduce: reduceLogIntent,
 };
 
-const logIntents: readonly LogIntent['ui'][] = [...simpleLogIntents, 'log-hit', 'log-context', 'log-shift'];
+const logIntents: readonly LogIntent['ui'][] = [
+  ...simpleLogIntents,
+  'log-hit',
+  'log-error',
+  'log-context',
+  'log-shift',
+];
 
 /** Shows the logs of the selected service, or of all services. */
 export const logsFeature: Feature = {
   keys: Object.fromEntries(logIntents.map((ui) => [ui, logKeyHandler])),
   scopes: {
     log: (_, { typing }) => (typing ? ['text', 'log', 'list', 'global'] : ['log', 'list', 'global']),
+    'log-entry': () => ['entry', 'list', 'global'],
     'log-levels': () => ['dialog', 'list', 'global'],
     'log-services': () => ['dialog', 'list', 'global'],
     'log-time': () => ['text', 'dialog', 'global'],

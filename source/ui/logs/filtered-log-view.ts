@@ -1,3 +1,4 @@
+import { isErrorLevel } from '../../logs/entry/levels.ts';
 import type { LogBuffer, LogLevel, LogLineId } from '../../logs/types.ts';
 import type { LogLayout } from './log-types.ts';
 
@@ -7,12 +8,16 @@ export type LogFilter = {
   readonly sources: ReadonlySet<number> | null;
   /** The levels to show, or null for all. */
   readonly levels: readonly LogLevel[] | null;
-  /** Tests whether a buffered line matches the search. Null if there is no search. */
+  /** Tests whether an entry is shown, apart from its service and its level. */
+  readonly includes?: ((head: number) => boolean) | undefined;
+  /** Shows every line of an entry, and not only its first. */
+  readonly isUnfolded?: boolean;
+  /** Tests whether an entry, given by its first line, matches the search. Null if there is no search. */
   readonly matches: ((slot: number) => boolean) | null;
   /** The number of lines to show around each match, or null to show all lines whether or not they match. */
   readonly context: number | null;
-  /** Tests whether the line at a position is folded into a later one. Folded lines are still saved. */
-  readonly isFolded?: (position: number) => boolean;
+  /** Tests whether the entry at a position is counted in a later, equal one. Such entries are still saved. */
+  readonly isRepeated?: (position: number) => boolean;
 };
 
 /** Returns the next position that passes the filter, in the walk's direction, or -1 at the end. */
@@ -34,12 +39,14 @@ export type FilteredLogView = {
 };
 
 export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): FilteredLogView {
-  const { sources, matches } = filter;
+  const { sources, matches, includes, isUnfolded = false } = filter;
   const context = matches === null ? null : filter.context;
 
   const shownLevels = filter.levels === null ? null : new Set(filter.levels);
   // This may run for every line in a frame, so the cheapest and most selective test comes first.
   const passes = (slot: number): boolean => {
+    const head = buffer.head(slot);
+    if ((head !== slot && !isUnfolded) || includes?.(head) === false) return false;
     if (sources !== null) {
       const source = buffer.source(slot);
       // Markers have no source and appear for all services.
@@ -52,26 +59,30 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
   /** Iterates over the lines that pass the service and level filters. */
   function plainWalk(from: number, direction: 1 | -1): PositionIterator {
     let position = from;
-    const isUnfiltered = sources === null && shownLevels === null;
     return () => {
       const { size } = buffer;
       do position += direction;
-      while (position >= 0 && position < size && !isUnfiltered && !passes(buffer.slotAt(position)));
+      while (position >= 0 && position < size && !passes(buffer.slotAt(position)));
       return position >= 0 && position < size ? position : -1;
     };
   }
 
-  const isHit = (slot: number): boolean => matches?.(slot) === true && passes(slot);
+  const isHit = (slot: number): boolean => matches?.(buffer.head(slot)) === true && passes(slot);
 
-  function hitWalk(from: number, direction: 1 | -1): PositionIterator {
-    let position = from;
-    return () => {
-      const { size } = buffer;
-      do position += direction;
-      while (position >= 0 && position < size && !isHit(buffer.slotAt(position)));
-      return position >= 0 && position < size ? position : -1;
+  /** Returns a walk over the first lines of the entries that pass a test. */
+  const walkEntries =
+    (test: (head: number) => boolean): FilteredLogView['walk'] =>
+    (from, direction) => {
+      const next = plainWalk(from, direction);
+      const isWanted = (slot: number) => buffer.head(slot) === slot && test(slot);
+      return () => {
+        let position = next();
+        while (position >= 0 && !isWanted(buffer.slotAt(position))) position = next();
+        return position;
+      };
     };
-  }
+  const hitWalk = walkEntries(isHit);
+  const errorWalk = walkEntries((head) => isErrorLevel(buffer.level(head)) && (context === null || isHit(head)));
 
   /** Iterates over matches and their context lines. Lines far from a match cost only the match test. */
   function contextWalk(from: number, direction: 1 | -1, contextLines: number): PositionIterator {
@@ -128,41 +139,53 @@ export function createFilteredLogView(buffer: LogBuffer, filter: LogFilter): Fil
     return 0;
   }
 
-  const unfoldedWalk = (from: number, direction: 1 | -1): PositionIterator =>
+  const walkWithRepeats = (from: number, direction: 1 | -1): PositionIterator =>
     context === null ? plainWalk(from, direction) : contextWalk(from, direction, context);
 
   function walk(from: number, direction: 1 | -1): PositionIterator {
-    const next = unfoldedWalk(from, direction);
+    const next = walkWithRepeats(from, direction);
     return () => {
       let position = next();
-      while (position >= 0 && filter.isFolded?.(position)) position = next();
+      while (position >= 0 && filter.isRepeated?.(position)) position = next();
       return position;
     };
   }
 
   const nearestPosition = (line: LogLineId): number => {
     // An evicted line is older than every buffered line.
-    const position = buffer.positionOf(line) ?? 0;
+    const shown = isUnfolded || !buffer.contains(line) ? line : buffer.idOf(buffer.head(line.slot));
+    const position = buffer.positionOf(shown) ?? 0;
     const next = walk(position - 1, 1)();
     return next >= 0 ? next : walk(position, -1)();
   };
 
-  const layout = createLogLayout(buffer, { walk, unfoldedWalk, hitWalk, nearestPosition });
+  const layout = createLogLayout(buffer, { walk, walkWithRepeats, hitWalk, errorWalk, nearestPosition });
   return { passes, walk, nearestPosition, layout };
 }
 
 type LogWalks = Pick<FilteredLogView, 'walk' | 'nearestPosition'> & {
   /** Like `walk`, but visits only the search matches. */
   readonly hitWalk: FilteredLogView['walk'];
-  readonly unfoldedWalk: FilteredLogView['walk'];
+  readonly errorWalk: FilteredLogView['walk'];
+  readonly walkWithRepeats: FilteredLogView['walk'];
 };
 
 /** Translates between buffer positions and the line IDs that the UI state holds. */
 function createLogLayout(buffer: LogBuffer, walks: LogWalks): FilteredLogView['layout'] {
-  const { walk, unfoldedWalk, hitWalk, nearestPosition } = walks;
+  const { walk, walkWithRepeats, hitWalk, errorWalk, nearestPosition } = walks;
   const idAt = (position: number): LogLineId | null => (position < 0 ? null : buffer.idOf(buffer.slotAt(position)));
   const newest = (): number => walk(buffer.size, -1)();
   const oldest = (): number => walk(-1, 1)();
+
+  const findNext =
+    (walkOver: FilteredLogView['walk']): LogLayout['nextMatch'] =>
+    (from, direction) => {
+      if (from === null) return direction > 0 ? null : idAt(walkOver(buffer.size, -1)());
+      const position = buffer.positionOf(from);
+      // For an evicted line, search forward from the oldest buffered line.
+      if (position === null) return direction < 0 ? null : idAt(walkOver(-1, 1)());
+      return idAt(walkOver(position, direction)());
+    };
 
   return {
     step(from, by) {
@@ -184,18 +207,16 @@ function createLogLayout(buffer: LogBuffer, walks: LogWalks): FilteredLogView['l
     slots() {
       const slots = new Int32Array(buffer.size);
       let length = 0;
-      const next = unfoldedWalk(-1, 1);
-      for (let position = next(); position >= 0; position = next()) slots[length++] = buffer.slotAt(position);
+      const next = walkWithRepeats(-1, 1);
+      for (let position = next(); position >= 0; position = next()) {
+        const head = buffer.slotAt(position);
+        if (buffer.head(head) === head) for (const slot of buffer.entrySlots(head)) slots[length++] = slot;
+      }
       return slots.subarray(0, length);
     },
     last: () => idAt(newest()),
-    nextMatch(from, direction) {
-      if (from === null) return direction > 0 ? null : idAt(hitWalk(buffer.size, -1)());
-      const position = buffer.positionOf(from);
-      // For an evicted line, search forward from the oldest buffered line.
-      if (position === null) return direction < 0 ? null : idAt(hitWalk(-1, 1)());
-      return idAt(hitWalk(position, direction)());
-    },
+    nextMatch: findNext(hitWalk),
+    nextError: findNext(errorWalk),
     at: (ms) => idAt(walk(buffer.positionAt(ms) - 1, 1)()),
     ms: (line) => (buffer.contains(line) ? buffer.ms(line.slot) : null),
   };

@@ -2,12 +2,15 @@ import { homedir, tmpdir } from 'node:os';
 import { logIgnoredError } from '../../base/debug.ts';
 import { formatBytes, formatCount, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { KeyIntent } from '../../keys/types.ts';
+import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { isLogSourceSelected } from '../../logs/source-names.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import type { LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { ListedError } from '../../systems/contract/pane.ts';
 import type { FeatureContext } from '../feature.ts';
 import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
+import { performEntryIntent } from './entry-effects.ts';
+import { formatEntryLines } from './entry-lines.ts';
 import { createLogsModel } from './LogView.tsx';
 import { fitToClipboard, setClipboard } from './log-clipboard.ts';
 import { defaultLogFilePath, describeSaveError, resolveTypedPath, saveLogLines, snapshotLogLines } from './log-save.ts';
@@ -16,6 +19,7 @@ import { selectedEventTime, selectedLogTarget, selectNearestEvent } from './stat
 import {
   findLogLayer,
   isSameLogLine,
+  listShownServices,
   moveToLogLine,
   openLogLayer,
   openLogSavePrompt,
@@ -95,7 +99,7 @@ function perform(context: LogEffectsContext, intent: KeyIntent, layout: ScreenLa
       return true;
     case 'log-clear':
       logs.buffer.clear();
-      setState(updateLogLayer(resumeFollowing(state()), { marked: [], message: 'log cleared' }));
+      setState(updateLogLayer(resumeFollowing(state()), { marked: [], focus: null, message: 'log cleared' }));
       return true;
     case 'log-copy':
       copy(context, layout);
@@ -109,7 +113,7 @@ function perform(context: LogEffectsContext, intent: KeyIntent, layout: ScreenLa
       else return false;
       return true;
     default:
-      return false;
+      return performEntryIntent(context, intent, layout);
   }
 }
 
@@ -124,11 +128,15 @@ function syncStreamsAndSearch(logs: LogPipeline, before: UiState, after: UiState
   if (currentLog === null) {
     logs.follower.select([]);
     logs.finder.search(null);
+    logs.focused.set(null);
     return { ...after, pendingLogTime: null };
   }
 
-  if (previousLog === null || String(previousLog.services) !== String(currentLog.services))
-    logs.follower.select(currentLog.services);
+  const services = listShownServices(currentLog);
+  if (previousLog === null || String(listShownServices(previousLog)) !== String(services))
+    logs.follower.select(services);
+  const { focus } = currentLog;
+  if ((previousLog?.focus ?? null) !== focus) logs.focused.set(focus?.selector ?? null, focus?.from);
   if ((previousLog?.filter ?? '') !== currentLog.filter)
     logs.finder.search(currentLog.filter === '' ? null : currentLog.filter);
 
@@ -174,6 +182,10 @@ function showMessage({ state, setState }: LogEffectsContext, text: string): void
   setState(withLogMessage(state(), text));
 }
 
+/** Returns the slots of all lines of the entries that these lines belong to. */
+const listEntrySlots = ({ buffer }: LogPipeline, lines: readonly LogLineId[]): readonly number[] =>
+  [...new Set(lines.map(({ slot }) => buffer.head(slot)))].flatMap(buffer.entrySlots);
+
 /** Returns the marked lines that are still in the buffer, in log order. Null if no line is marked. */
 function markedLines({ logs, state }: LogEffectsContext): readonly LogLineId[] | null {
   const marked = findLogLayer(state())?.marked ?? [];
@@ -198,23 +210,33 @@ function chooseMasking({ logs, state }: LogEffectsContext) {
     : { mask: logs.follower.mask, remark: '' };
 }
 
-function copy(context: LogEffectsContext, layout: ScreenLayout): void {
-  const { logs, state, env, write } = context;
+/** Returns the opened entry as it is shown, or else the logged lines of the marked entries or of the selected one. */
+function listLinesToCopy(context: LogEffectsContext, layout: ScreenLayout): readonly string[] {
+  const { logs, state } = context;
+  const top = state().layers.at(-1);
+  if (top?.kind === 'log-entry') return formatEntryLines(top.entry);
+
   // A step of 0 yields the shown line at the cursor, or the newest line if there is no cursor.
   const cursor = layout.log?.step(findLogLayer(state())?.cursor ?? null, 0) ?? null;
-  const chosen = markedLines(context) ?? (cursor === null ? [] : [cursor]);
-  if (chosen.length === 0) {
+  const { mask } = chooseMasking(context);
+  const texts = listEntrySlots(logs, markedLines(context) ?? (cursor === null ? [] : [cursor])).map(logs.buffer.text);
+  return texts.map((text) => stripEscapeSequences(mask(text)));
+}
+
+function copy(context: LogEffectsContext, layout: ScreenLayout): void {
+  const { state, env, write } = context;
+  const texts = listLinesToCopy(context, layout);
+  if (texts.length === 0) {
     showMessage(context, noLinesMessage(state(), 'copy'));
     return;
   }
 
-  const { mask, remark } = chooseMasking(context);
-  const texts = chosen.map(({ slot }) => mask(logs.buffer.text(slot)));
+  const { remark } = chooseMasking(context);
   const clipping = fitToClipboard(texts);
   const size = formatBytes(Buffer.byteLength(clipping.text));
-  const lineCount = chosen.length === 1 ? '1 line' : `${formatCount(chosen.length)} lines`;
+  const lineCount = texts.length === 1 ? '1 line' : `${formatCount(texts.length)} lines`;
   const message = clipping.isTruncated
-    ? `clipboard limit reached: copied ${formatCount(clipping.lines)} of ${plural(chosen.length, 'line')} (${size})`
+    ? `clipboard limit reached: copied ${formatCount(clipping.lines)} of ${plural(texts.length, 'line')} (${size})`
     : `copied ${lineCount} (${size}) to the clipboard`;
   showMessage(context, message + remark);
   void setClipboard(clipping.text, env, write);
@@ -223,7 +245,8 @@ function copy(context: LogEffectsContext, layout: ScreenLayout): void {
 function save(context: LogEffectsContext, layout: ScreenLayout, typed: string): void {
   const { logs, state, setState, env, folder = currentFolder } = context;
   const path = resolveTypedPath(typed, folder(), env.HOME ?? homedir());
-  const slots = markedLines(context)?.map(({ slot }) => slot) ?? layout.log?.slots() ?? [];
+  const marked = markedLines(context);
+  const slots = marked === null ? (layout.log?.slots() ?? []) : listEntrySlots(logs, marked);
   if (slots.length === 0) {
     setState(withLogMessage(closeTopLayer(state()), noLinesMessage(state(), 'save')));
     return;

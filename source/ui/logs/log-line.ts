@@ -104,7 +104,7 @@ function gutterSpans(slot: number, flags: LogLineFlags, buffer: LogBuffer, gutte
   const { timestamps, service, nameOf } = gutter;
   const source = buffer.source(slot);
   const name = nameOf(source);
-  const continues = buffer.continues(slot);
+  const continues = buffer.head(slot) !== slot;
   const letter = continues ? undefined : levelLetters[buffer.level(slot) ?? 'info'];
 
   return [

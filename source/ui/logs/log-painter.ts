@@ -25,12 +25,12 @@ export type LogPainter = {
   rows(slot: number, base: Style): readonly string[];
   /** Renders the highlighted rows of the line under the cursor. */
   selectedRows(slot: number): readonly string[];
-  /** Returns where a line's hidden match is: off screen or in the raw text. Null if it is visible or not found yet. */
-  hiddenMatchPosition(slot: number): 'left' | 'right' | 'raw' | null;
+  /** Returns where a line's hidden match is: off screen, or in a part that the row leaves out. Null if it is visible or not found yet. */
+  hiddenMatchPosition(slot: number): 'left' | 'right' | 'inside' | null;
 };
 
 type CachedLine = {
-  /** The line's sequence number. The buffer reuses its slots, so this shows whether a slot still holds the line. */
+  /** The sequence number of the entry's last line. It shows whether the entry has grown, or the slot been reused. */
   readonly seq: number;
   readonly shown: LogDisplayText;
   readonly rows: readonly LogTextRow[];
@@ -52,7 +52,7 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
   const lines = new Map<number, CachedLine>();
 
   const layOutLine = (slot: number): CachedLine => {
-    const { seq } = buffer.idOf(slot);
+    const seq = buffer.shared.revision[slot] || buffer.idOf(slot).seq;
     const cached = lines.get(slot);
     if (cached?.seq === seq) return cached;
 
@@ -104,10 +104,9 @@ export function createLogPainter(buffer: LogBuffer, finder: LogFinder, options: 
       const end = rows.at(-1)?.to ?? 0;
       if (matchRanges.some(([from]) => from >= end)) return 'right';
       if (matchRanges.length > 0) return 'left';
-      // The line matches, but its decoded text does not. The match is in the part that was cut off, or else in text
-      // that parsing removed, which only raw mode shows.
-      if (shown.text.length > end || shown.omittedBytes > 0) return 'right';
-      return display.raw ? null : 'raw';
+      // The entry matches, but its row does not.
+      if (!display.raw && (shown.more || shown.omittedBytes === 0)) return 'inside';
+      return shown.text.length > end || shown.omittedBytes > 0 ? 'right' : null;
     },
     selectedRows(slot) {
       const { shown, rows } = layOutLine(slot);

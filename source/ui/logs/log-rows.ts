@@ -15,6 +15,8 @@ export type LogDisplayText = {
   readonly runs: readonly StyledRun[];
   /** Number of bytes of the line that are not included in `text`. */
   readonly omittedBytes: number;
+  /** Says how many further lines the entry has, as in ` +40 lines`. It stays visible if the text is cut off. */
+  readonly more?: string;
 };
 
 /** One screen row of a log line: a range of its text, between `prefix` and a `hint` about hidden text. */
@@ -43,6 +45,13 @@ function formatHiddenSize(bytes: number): string {
 
 /** Lays out a line as one row, scrolled right by `shift` columns. ‹ and › indicate hidden text on that side. */
 export function layOutScrolledRow(shown: LogDisplayText, columns: number, shift: number): LogTextRow {
+  const { more = '' } = shown;
+  if (more === '' || columns < 2 * more.length) return layOutRowText(shown, columns, shift);
+  const row = layOutRowText(shown, columns - more.length, shift);
+  return { ...row, hint: row.hint + more };
+}
+
+function layOutRowText(shown: LogDisplayText, columns: number, shift: number): LogTextRow {
   const { text, omittedBytes } = shown;
   const lead = shift > 0 ? '‹' : '';
   // One more column is skipped, because ‹ covers it. `fitToColumns` returns the index at which the text that fits ends

@@ -1,21 +1,16 @@
 import { type AnsiSpan, parseAnsiSpans } from '../../logs/ansi.ts';
-import { parseForDisplay } from '../../logs/request-line.ts';
+import { joinSummary, summarizeEntry } from '../../logs/entry/summary.ts';
+import { countSkippedLines, readBufferedEntry } from '../../logs/read-buffered.ts';
 import { sanitizeForTerminal, toSanitizedSpans } from '../../logs/sanitize.ts';
 import type { LogBuffer } from '../../logs/types.ts';
 import type { LogDisplayText, StyledRun } from './log-rows.ts';
 import type { LogDisplayOptions } from './log-types.ts';
 
-/** JSON lines up to this many bytes are decoded in full, because parsing needs the whole line. */
-const maxJsonLineBytes = 16_384;
-const brace = 0x7b;
-const carriageReturn = 0x0d;
 const isUtf8Continuation = (byte: number): boolean => (byte & 0xc0) === 0x80;
-/** Fields that PostgreSQL and Redis prefix to every line and that rarely change. Only raw mode shows them. */
-const boilerplateFields = new Set(['pid', 'role']);
 
 /**
- * Returns the text to display within `columns`: the masked message followed by its fields, or the original text in raw mode.
- * Only the start of a long line is decoded, so the cost depends on the visible part.
+ * Returns the text to display within `columns`: the masked summary of the entry that begins at `slot`, or that line's
+ * original text in raw mode.
  */
 export function decodeLogDisplayText(
   buffer: LogBuffer,
@@ -24,46 +19,37 @@ export function decodeLogDisplayText(
   columns: number,
   mask: (line: string) => string,
 ): LogDisplayText {
-  const original = buffer.bytes(slot);
-  // If a line overwrites itself with carriage returns, like a progress bar, show its last state as a terminal would.
-  const isKeptWhole = display.raw || original.length < 2;
-  const bytes = isKeptWhole ? original : original.subarray(original.lastIndexOf(carriageReturn, -2) + 1);
-
-  // A character can take four bytes, and invisible escape codes take more.
-  const maxBytes = columns * 4 + 1024;
-  const isJson = !display.raw && bytes[0] === brace && bytes.length <= maxJsonLineBytes;
-  let end = isJson || bytes.length <= maxBytes ? bytes.length : maxBytes;
-
-  // Never cut inside a UTF-8 character.
-  while (end < bytes.length && isUtf8Continuation(bytes[end] ?? 0)) end -= 1;
-  // `cut` counts the bytes that were already dropped when the line was stored.
-  const omittedBytes = bytes.length - end + buffer.cut(slot);
-  const line = bytes.toString('utf8', 0, end);
-
   // This limit is in UTF-16 code units, of which a character can take two.
   const maxLength = columns * 2 + 64;
-  if (display.raw) return { ...joinPieces(splitIntoPieces(line, display.ansi, maxLength)), omittedBytes };
+  if (display.raw) return decodeRawLine(buffer, slot, display, maxLength);
 
-  const { message, format, fields: all } = parseForDisplay(mask(line));
-  const fields = format === 'json' ? all : all.filter(([name]) => !boilerplateFields.has(name));
-  const shown = joinPieces(splitIntoPieces(message, display.ansi, maxLength));
-  if (fields.length === 0) return { ...shown, omittedBytes };
-
-  let { text } = shown;
-  const from = text.length;
-  for (const [name, value] of fields) {
-    if (text.length > maxLength) break;
-    // Two spaces separate the message from the first field.
-    if (text !== '') text += text.length === from ? '  ' : ' ';
-    text += `${sanitizeForTerminal(name)}=${fieldText(value, maxLength)}`;
-  }
-  return { text, runs: [...shown.runs, { from, to: text.length, style: 'faint' }], omittedBytes };
+  const summary = summarizeEntry(readBufferedEntry(buffer, slot, mask), countSkippedLines(buffer, slot));
+  const message = joinPieces(splitIntoPieces(summary.message, display.ansi, maxLength));
+  const fields = sanitizeForTerminal(summary.fields.slice(0, maxLength));
+  const text = joinSummary({ ...summary, message: message.text, fields });
+  const more = summary.more === '' ? '' : ` ${summary.more}`;
+  // `cut` counts the bytes that were already dropped when the line was stored.
+  const omittedBytes =
+    buffer.cut(slot) + Math.max(0, summary.message.length - maxLength) + Math.max(0, summary.fields.length - maxLength);
+  const shown = display.wrap ? text + more : text;
+  const runs = [...message.runs, { from: message.text.length, to: shown.length, style: 'faint' as const }];
+  return { text: shown, runs, omittedBytes, more };
 }
 
-function fieldText(value: string, maxLength: number): string {
-  const text = sanitizeForTerminal(value.length > maxLength ? value.slice(0, maxLength) : value);
-  // Nested values need no quotes, because their brackets delimit them.
-  return text === '' || (text.includes(' ') && !/^[[{]/.test(text)) ? `"${text}"` : text;
+/** Only the start of a long line is decoded, so the cost depends on the visible part. */
+function decodeRawLine(
+  buffer: LogBuffer,
+  slot: number,
+  { ansi }: LogDisplayOptions,
+  maxLength: number,
+): LogDisplayText {
+  const bytes = buffer.bytes(slot);
+  // A code unit can take three bytes, and invisible escape codes take more.
+  let end = Math.min(bytes.length, maxLength * 2 + 896);
+  // Never cut inside a UTF-8 character.
+  while (end < bytes.length && isUtf8Continuation(bytes[end] ?? 0)) end -= 1;
+  const pieces = splitIntoPieces(bytes.toString('utf8', 0, end), ansi, maxLength);
+  return { ...joinPieces(pieces), omittedBytes: bytes.length - end + buffer.cut(slot) };
 }
 
 /** Splits a line into sanitized, styled pieces. Columns are counted only if there is a tab to expand. */

@@ -1,11 +1,14 @@
 /** The texts around a log's lines: its title, its status line, and the explanation of an empty page. */
+
 import { formatCount, formatList, plural } from '../../base/format.ts';
 import { isLogSourceSelected, logSourceName } from '../../logs/source-names.ts';
+import type { EntrySelector, FieldValue } from '../../logs/types.ts';
 import { isHidingSearch, type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
 import { levelMark } from '../../systems/contract/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
 import { sanitizeText, truncateEnd } from '../../text/text.ts';
 import type { LogDisplayOptions, LogLayer } from './log-types.ts';
+import { listShownServices } from './state-logs.ts';
 
 /** The positions of the first and last visible line, and the total number of lines. */
 export type LogPageRange = { readonly first: number; readonly last: number; readonly of: number };
@@ -22,13 +25,9 @@ export function logTitleAndPosition(
   columns: number,
 ): { readonly title: Spans; readonly corner: Spans } {
   const { counts } = logs.buffer;
-  // `pausedAt` is the number of lines that had been added when the log was paused.
-  const newLines = counts.added - layer.pausedAt;
-  const isFollowing = layer.cursor === null;
-  const state = [isFollowing ? span('following') : span('paused', 'strong')];
-  if (!isFollowing && newLines > 0) state.push(span(` · ${formatCount(newLines)} new`, 'strong'));
-
-  const serviceWordings = describeServices(layer.services, listServiceNames(logs.follower.sources));
+  const state = stateSpans(layer, logs);
+  const services = describeServices(layer.services, listServiceNames(logs.follower.sources));
+  const serviceWordings = layer.focus === null ? services : describeFocus(layer.focus.selector);
   const titles = serviceWordings.map(
     (text): Spans => [span('Logs', 'strong'), span(' ── ', 'faint'), span(text), span(' · '), ...state],
   );
@@ -44,6 +43,40 @@ export function logTitleAndPosition(
       if (spansWidth(title) + corner.length + 4 <= columns)
         return { title, corner: corner === '' ? [] : [span(corner, 'faint')] };
   return { title: titles.at(-1) ?? [], corner: [] };
+}
+
+/** Says whether the log follows, and how many entries are muted. */
+function stateSpans({ cursor, pausedAt, focus }: LogLayer, { buffer, muted }: LogPipeline): Spans {
+  // `pausedAt` is the number of lines that had been added when the log was paused.
+  const newLines = buffer.counts.added - pausedAt;
+  const state = [cursor === null ? span('following') : span('paused', 'strong')];
+  if (cursor !== null && newLines > 0) state.push(span(` · ${formatCount(newLines)} new`, 'strong'));
+  if (focus === null && muted.criterion !== null) state.push(span(` · ${formatCount(muted.count())} muted`, 'strong'));
+  return state;
+}
+
+const formatEntryCount = (count: number): string => `${formatCount(count)} ${count === 1 ? 'entry' : 'entries'}`;
+
+export const formatFieldValue = ({ name, value }: FieldValue): string =>
+  truncateEnd(sanitizeText(name === null ? `"${value}"` : `${name}=${value}`), 60);
+
+/** Returns alternative wordings, longest first. */
+function describeFocus(selector: EntrySelector): readonly string[] {
+  const text =
+    selector.kind === 'request'
+      ? `request ${sanitizeText(selector.ids[0] ?? '')}`
+      : `only ${formatFieldValue(selector)}`;
+  return [text, truncateEnd(text, 24)];
+}
+
+/** Says what is shown alone or muted, and how to see everything. */
+function selectionSpans({ focus }: LogLayer, { focused, muted }: LogPipeline): Spans {
+  if (focus !== null) {
+    const entries = formatEntryCount(focused.count());
+    return [span(focused.isComplete ? entries : `${entries} so far`), span(' (Esc goes back)', 'faint')];
+  }
+  const mutes = muted.criterion;
+  return mutes === null ? [] : [span(`a unmutes ${mutes.map(formatFieldValue).join(', ')}`, 'faint')];
 }
 
 /** Returns alternative wordings for the selected services, longest first: `redis1, redis2`, `all 13 services`. */
@@ -82,17 +115,27 @@ export function logStatusLine(
   layer: LogLayer,
   display: LogDisplayOptions,
   logs: LogPipeline,
-  hiddenMatch: 'left' | 'right' | 'raw' | null,
+  hiddenMatch: 'left' | 'right' | 'inside' | null,
 ): Spans {
   const message: Spans = layer.message === null ? [] : [span(sanitizeText(layer.message), 'strong')];
   const { follower } = logs;
   const streamError: Spans =
     follower.error === null ? [] : [levelMark('degraded'), span(` ${sanitizeText(follower.error)}`, 'strong')];
   const filters: Spans[] = [];
-  if (layer.levels !== null) filters.push([span(levelsText(layer.levels))]);
+  if (layer.levels !== null && layer.focus === null) filters.push([span(levelsText(layer.levels))]);
   if (layer.marked.length > 0) filters.push([span(`${formatCount(layer.marked.length)} marked`)]);
   const search = [...searchSpans(layer, display, logs), hiddenMatchSpans(hiddenMatch, display)];
-  return joinSpans([message, streamError, ...search, ...filters, streamSpans(layer.services, logs)], ' · ');
+  return joinSpans(
+    [
+      message,
+      streamError,
+      ...search,
+      ...filters,
+      streamSpans(listShownServices(layer), logs),
+      selectionSpans(layer, logs),
+    ],
+    ' · ',
+  );
 }
 
 /** The displayed pattern is truncated to this length, so that the hit count after it stays visible. */
@@ -107,7 +150,7 @@ function searchSpans(layer: LogLayer, display: LogDisplayOptions, { finder }: Lo
   if (search.error !== null)
     return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.error)}`, 'strong')]];
 
-  if (isHidingSearch(layer.filter)) return [[pattern, span(` hides ${plural(search.tested - search.hits, 'line')}`)]];
+  if (isHidingSearch(layer.filter)) return [[pattern, span(` hides ${formatEntryCount(search.tested - search.hits)}`)]];
 
   const hits = ` ${formatCount(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
   const parts: Spans[] = [[pattern, span(search.caughtUp ? hits : `${hits} so far`)]];
@@ -117,9 +160,9 @@ function searchSpans(layer: LogLayer, display: LogDisplayOptions, { finder }: Lo
 }
 
 /** Explains where the match is when the cursor's line matches but the match is not visible. */
-function hiddenMatchSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogDisplayOptions): Spans {
+function hiddenMatchSpans(hidden: 'left' | 'right' | 'inside' | null, { wrap }: LogDisplayOptions): Spans {
   if (hidden === null) return [];
-  if (hidden === 'raw') return [span('the match is in the raw line (press u)')];
+  if (hidden === 'inside') return [span('the match is inside the entry (press Enter or u)')];
   if (hidden === 'left') return [span('the match is further left (press ←)')];
   return [span(`the match is further right${wrap ? '' : ' (press → or w)'}`)];
 }
@@ -163,7 +206,8 @@ export function logStreamError(layer: LogLayer, { follower }: LogPipeline): stri
   return chosen.length > 0 && chosen.every(({ state }) => state === 'lost') ? follower.error : null;
 }
 
-function describeFilters(layer: LogLayer, { buffer, finder }: LogPipeline): readonly string[] {
+function describeFilters(layer: LogLayer, { buffer, finder, muted }: LogPipeline): readonly string[] {
+  if (layer.focus !== null) return ['no such entry remains in the buffer; press Esc to go back'];
   const search = finder.state;
   const isHiding = isHidingSearch(layer.filter);
   const isSearching = (layer.onlyMatches || isHiding) && search !== null && search.error === null && !search.caughtUp;
@@ -183,6 +227,7 @@ function describeFilters(layer: LogLayer, { buffer, finder }: LogPipeline): read
     ...(onlyMatches && !isHiding
       ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`]
       : []),
+    ...(muted.criterion === null ? [] : ['some entries are muted; press a to show them']),
     ...(levels === null ? [] : [`showing ${levelsText(levels)}; press L to choose levels`]),
     ...(services === null ? [] : [`${describeServiceFilter(services)}; press s to choose services`]),
   ];

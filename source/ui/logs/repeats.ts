@@ -1,5 +1,5 @@
 /** Finds the lines that a service has logged several times in a row, of which the log view shows only the last. */
-import { parseForDisplay } from '../../logs/request-line.ts';
+import { parseFirstLine } from '../../logs/entry/first-line.ts';
 import type { LogBuffer } from '../../logs/types.ts';
 
 export type LogRepeats = {
@@ -33,8 +33,9 @@ export function createLogRepeats(buffer: LogBuffer): LogRepeats {
 
   /** The line without the time that it begins with; null if it is never folded. */
   function readContent(slot: number): string | null {
-    if (buffer.kind(slot) === 'note' || buffer.continues(slot) || buffer.bytes(slot).length > maxLineBytes) return null;
-    return JSON.stringify(parseForDisplay(buffer.text(slot)));
+    const isOneLine = buffer.shared.revision[slot] === buffer.shared.seq[slot];
+    if (buffer.kind(slot) === 'note' || !isOneLine || buffer.bytes(slot).length > maxLineBytes) return null;
+    return JSON.stringify(parseFirstLine(buffer.text(slot)));
   }
 
   function isRepeated(position: number, pausedAt: number): boolean {

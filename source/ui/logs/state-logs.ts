@@ -2,7 +2,14 @@
 import type { KeyIntent, LogIntent } from '../../keys/types.ts';
 import { isHidingSearch, type LogLineId, logLevels } from '../../logs/types.ts';
 import { clampIndex, closeTopLayer, replaceTopLayer, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
-import type { LogDialogLayer, LogDisplayOptions, LogFilterMenuLayer, LogLayer, LogLayout } from './log-types.ts';
+import type {
+  LogDialogLayer,
+  LogDisplayOptions,
+  LogFilterMenuLayer,
+  LogFocus,
+  LogLayer,
+  LogLayout,
+} from './log-types.ts';
 
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
 
@@ -21,6 +28,7 @@ const newLog = (services: readonly string[] | null): LogLayer => ({
   filter: '',
   onlyMatches: false,
   levels: null,
+  focus: null,
   marked: [],
   message: null,
 });
@@ -59,6 +67,8 @@ export const openLogLayer = (state: UiState, services: readonly string[] | null,
   pendingLogTime: at,
 });
 
+const entryIntents: readonly LogIntent['ui'][] = ['log-request', 'log-field', 'log-mute', 'log-copy', 'log-error'];
+
 export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
   const topLayer = state.layers.at(-1);
   if (intent.ui === 'toggle' || intent.ui === 'all')
@@ -70,6 +80,7 @@ export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
     return state.logs && (topLayer === undefined || topLayer.kind === 'detail' || isLogOrEvents);
   if (intent.ui === 'log-jump')
     return state.logs && (isLogOrEvents || (topLayer === undefined && state.pane === 'timeline'));
+  if (topLayer?.kind === 'log-entry') return entryIntents.includes(intent.ui);
   if (log === null) return false;
 
   switch (intent.ui) {
@@ -80,6 +91,9 @@ export function isLogIntentEnabled(state: UiState, intent: LogIntent): boolean {
       return log.onlyMatches;
     case 'log-shift':
       return !state.logDisplay.wrap;
+    case 'log-field':
+    case 'log-mute':
+      return false;
     case 'log-clear':
       return !state.typing;
     default:
@@ -118,6 +132,8 @@ export function reduceLogIntent(state: UiState, intent: LogIntent, layout: Scree
       return replaceTopLayer(state, { ...log, onlyMatches: !log.onlyMatches });
     case 'log-hit':
       return moveToMatch(state, log, intent.by, layout.log);
+    case 'log-error':
+      return moveToError(state, log, intent.by, layout.log);
     case 'log-mark':
       return toggleLineMark(state, log, layout.log);
     case 'log-levels':
@@ -216,6 +232,27 @@ function moveToMatch(state: UiState, log: LogLayer, by: 1 | -1, layout: LogLayou
   return { ...moveToLogLine(state, line, layout), pendingLogTime: null };
 }
 
+export function moveToError(state: UiState, { cursor }: LogLayer, by: 1 | -1, layout: LogLayout | null): UiState {
+  if (layout === null) return state;
+
+  const line = layout.nextError(cursor, cursor === null ? -1 : by);
+  if (line !== null) return { ...moveToLogLine(state, line, layout), pendingLogTime: null };
+  if (layout.nextError(null, -1) === null) return withLogMessage(state, 'no error among the shown entries');
+  return withLogMessage(state, by > 0 ? 'no newer error' : 'no older error');
+}
+
+/** A request is shown in all services. */
+export const listShownServices = ({ focus, services }: LogLayer): LogLayer['services'] =>
+  focus?.selector.kind === 'request' ? null : services;
+
+export const enterLogFocus = (state: UiState, focus: LogFocus): UiState => ({
+  ...updateLogLayer(state, { focus, cursor: focus.from, top: null, scrollX: 0 }),
+  pendingLogTime: null,
+});
+
+export const leaveLogFocus = (state: UiState, { from }: LogFocus): UiState =>
+  updateLogLayer(state, { focus: null, cursor: from, top: null });
+
 function describeMissingMatch(cursor: LogLineId | null, by: 1 | -1, layout: LogLayout): string {
   if (cursor === null) return 'no match';
 
@@ -293,9 +330,9 @@ export function acceptLogFilterMenu(state: UiState, menu: LogFilterMenuLayer, la
 
 /** Sets the services or the levels that the log shows. Null shows all. */
 function withSelection(state: UiState, menu: LogFilterMenuLayer, names: readonly string[] | null): UiState {
-  if (menu.kind === 'log-services') return updateLogLayer(state, { services: names });
+  if (menu.kind === 'log-services') return updateLogLayer(state, { services: names, focus: null });
   const kept = logLevels.filter((level) => names === null || names.includes(level));
-  return updateLogLayer(state, { levels: kept.length === logLevels.length ? null : kept });
+  return updateLogLayer(state, { levels: kept.length === logLevels.length ? null : kept, focus: null });
 }
 
 export const openLogSavePrompt = (state: UiState, path: string): UiState =>

@@ -7,7 +7,7 @@ import type { LogExcerpt, LogFeed } from '../../evidence/services/types.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/contract/pane.ts';
-import { type Spans, span } from '../../text/spans.ts';
+import { fitSpans, type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, shortenSimilarNames, widthOf } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
 import { Frame, useFrameInside } from '../components/Frame.tsx';
@@ -32,16 +32,18 @@ export function LogPane(props: LogPaneProps) {
   const nameColumns = Math.min(useArea().columns >= 100 ? 16 : 11, Math.max(0, ...names.map(widthOf)));
   const shortNames = shortenSimilarNames(names, nameColumns);
 
-  const rows = excerpt.lines.map(({ line: { at, service, level, text }, ...repeats }) => [
-    span(inside.columns >= 70 ? `${formatTimeOfDay(at)} ` : '', 'faint'),
-    span(
-      `${padToWidth(sanitizeText(shortNames.get(service) ?? service), nameColumns)} `,
-      chooseServiceColour(service, view),
-    ),
-    levelLetters[level ?? 'info'] ?? span(' '),
-    span(formatRepeats(repeats), 'faint'),
-    span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
-  ]);
+  const rows = excerpt.lines.map(({ line: { at, service, level, text, more }, ...repeats }) =>
+    withMore(more, inside.columns, [
+      span(inside.columns >= 70 ? `${formatTimeOfDay(at)} ` : '', 'faint'),
+      span(
+        `${padToWidth(sanitizeText(shortNames.get(service) ?? service), nameColumns)} `,
+        chooseServiceColour(service, view),
+      ),
+      levelLetters[level ?? 'info'] ?? span(' '),
+      span(formatRepeats(repeats), 'faint'),
+      span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
+    ]),
+  );
   const hidesRoutine = listQuietContainers(props).length > 0;
   if (rows.length === 0) rows.push([span(hidesRoutine ? 'no other log lines yet' : 'no log lines yet', 'faint')]);
 
@@ -50,6 +52,10 @@ export function LogPane(props: LogPaneProps) {
   const corner = hidesRoutine ? 'routine lines hidden' : hint;
   return <Frame title={title} corner={corner === null ? [] : [span(corner, 'faint')]} edge="faint" rows={rows} />;
 }
+
+/** The count of an entry's further lines stays visible, even if its text is cut off. */
+const withMore = (more: string | undefined, columns: number, row: Spans): Spans =>
+  more === undefined ? row : [...fitSpans(row, columns - more.length - 1), span(` ${more}`, 'faint')];
 
 const formatRepeats = ({ count, isLowerBound }: Omit<FoldedLine, 'line'>): string =>
   count === 1 ? '' : ` ×${count}${isLowerBound ? '+' : ''}`;

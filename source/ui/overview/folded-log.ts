@@ -16,7 +16,7 @@ const maxCountedLines = 100;
 /** A log seldom changes between two frames, so the folds of its counted lines are kept, by the last of them. */
 const foldsByLastLine = new WeakMap<RecentLine, readonly FoldedLine[]>();
 
-/** A line without a level may be part of a stack trace. */
+/** An entry without a level may report anything. */
 const isRoutine = ({ line: { level } }: FoldedLine): boolean => level === 'info' || level === 'debug';
 
 /**

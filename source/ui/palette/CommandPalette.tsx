@@ -37,8 +37,9 @@ type Command = Readonly<{ id?: string; name: string; description: string; keys?:
 function paletteChoices(typed: string, model: MenuModel, isAscii: boolean): readonly Command[] {
   const { state } = model;
   const belowPalette = closeTopLayer(state);
+  const logScope = belowPalette.layers.at(-1)?.kind === 'log-entry' ? 'entry' : 'log';
   const scopes: readonly KeyScope[] =
-    findLogLayer(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
+    findLogLayer(state) === null ? ['global', 'list', 'past'] : [logScope, 'global', 'list'];
 
   const isListed = (binding: KeyBinding): boolean => {
     if (!scopes.includes(binding.scope) || unlisted.has(binding.intent.ui)) return false;

@@ -48,7 +48,7 @@ export function HelpPage(props: HelpProps) {
 function listKeyGroups({ view, state, layer }: HelpProps, isAscii: boolean): readonly HelpGroup[] {
   const isPastOrReplay = state.past !== null || state.replay;
   const firstScope = activeKeyScopes(closeTopLayer(state)).find(
-    (scope) => ['log', 'drill', 'sessions', 'trace'].includes(scope) || (scope === 'past' && isPastOrReplay),
+    (scope) => ['log', 'entry', 'drill', 'sessions', 'trace'].includes(scope) || (scope === 'past' && isPastOrReplay),
   );
   const isOffered = (key: KeyBinding) => isBindingAvailable(state, key) && !isBindingUnsupported(key, { view, state });
   const toEntry = (binding: KeyBinding) => ({ keys: formatBindingKeys(binding, isAscii), help: binding.help });

@@ -75,7 +75,7 @@ test('--json masks the text, the message and the fields', async () => {
   expect(lines.map((line) => JSON.parse(line))).toMatchObject([
     { text: masked[0], message: masked[0] },
     { text: masked[1], message: masked[1] },
-    { text: masked[2], fields: { token: '***', n: '1' } },
+    { text: masked[2], fields: { token: '***', n: 1 } },
   ]);
 });
 

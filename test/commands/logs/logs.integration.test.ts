@@ -77,7 +77,7 @@ test('--json merges services by the time of each entry’s first line, and --sin
   const failing = lines.filter(({ service }) => service === 'failing');
   expect(failing).toHaveLength(16);
 
-  // A STATEMENT line continues the entry of the ERROR line that precedes it by at most a second (logs/entries.ts).
+  // A STATEMENT line continues the entry of the ERROR line that precedes it by at most a second (logs/entry/grouping.ts).
   const entryTimeOf = (line: JsonLogLine): string => {
     const error = line.text.includes('STATEMENT:') ? failing[failing.indexOf(line) - 1] : undefined;
     return error !== undefined && Date.parse(line.at) - Date.parse(error.at) <= 1_000 ? error.at : line.at;

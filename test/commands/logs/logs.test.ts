@@ -64,8 +64,13 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
   };
 }
 
-function run(connect: () => Promise<Platform>, flags: Partial<Flags<'logs'>> = {}, services: readonly string[] = []) {
-  const stdout = new PassThrough();
+function run(
+  connect: () => Promise<Platform>,
+  flags: Partial<Flags<'logs'>> = {},
+  services: readonly string[] = [],
+  isTTY = false,
+) {
+  const stdout = Object.assign(new PassThrough(), { isTTY });
   const interrupted = new AbortController();
   const text = { out: '', notices: [] as string[] };
   stdout.setEncoding('utf8').on('data', (chunk: string) => {
@@ -151,7 +156,7 @@ test('--json prints one object per line, with the parsed message and fields', as
     level: 'warning',
     text: '{"level":"warn","msg":"slow","ms":12}',
     message: 'slow',
-    fields: { ms: '12' },
+    fields: { ms: 12 },
   });
 });
 
@@ -460,4 +465,64 @@ test('a replica is read by its name, although the other replica cannot be inspec
   const { code, text } = run(async () => platform, {}, ['api-1']);
   expect(await code).toBe(0);
   expect(text.out).toBe('api-1 | ready\n');
+});
+
+const failedOrder = JSON.stringify({
+  level: 50,
+  user: 42,
+  err: { message: 'no items', stack: 'Error: no items\n    at total (/srv/a.js:2:7)' },
+  msg: 'order failed',
+}).replace('{', '{"lease":7587883012345678901,');
+const orders = {
+  api: [
+    [1_000, failedOrder],
+    [2_000, '{"level":30,"user":7,"msg":"done"}'],
+    [3_000, 'charge failed TypeError: boom', 'err'],
+    [3_000, 'GET /orders 500'],
+    [3_000, '    at charge (/srv/b.js:1:2)', 'err'],
+  ],
+} as const satisfies Record<string, FakeLogLine[]>;
+const trace = 'api | charge failed TypeError: boom\napi |     at charge (/srv/b.js:1:2)\n';
+
+test.for([
+  [{ grep: 'user=42' }, `api | ${failedOrder}\n`],
+  [{ grep: 'err.message=no items' }, `api | ${failedOrder}\n`],
+  [{ grep: '"user":42' }, `api | ${failedOrder}\n`],
+  [{ grep: 'b\\.js' }, trace],
+  [{ level: 'error', exclude: 'at total' }, trace],
+] as const)('%j selects whole entries, and a pipe gets their lines as they are', async ([flags, expected]) => {
+  const { code, text } = run(engineWith(orders).connect, flags);
+  expect(await code).toBe(0);
+  expect(text.out).toBe(expected);
+});
+
+test('a terminal gets the row of the screen, and the trace below it', async () => {
+  const { code, text } = run(engineWith(orders).connect, { grep: 'user=42' }, [], true);
+  expect(await code).toBe(0);
+  expect(text.out.split('\n').map((line) => line.slice('21:00:01.000 '.length))).toEqual([
+    'api | E order failed: no items  lease=7587883012345678901 user=42',
+    'api |   Error: no items',
+    'api |       at total (/srv/a.js:2:7)',
+    '',
+  ]);
+});
+
+test('--json keeps nested fields and large numbers, and says which lines continue an entry', async () => {
+  const deep = `{"msg":"deep","a":${'['.repeat(1_000)}${']'.repeat(1_000)},"b":NaN}`;
+  const { code, text } = run(engineWith({ api: [...orders.api, [4_000, deep]] }).connect, { json: true });
+  expect(await code).toBe(0);
+  expect(text.out).toContain('"lease":7587883012345678901');
+  expect(
+    text.out
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([
+    { message: 'order failed', error: 'no items', fields: { user: 42, err: { message: 'no items' } } },
+    { message: 'done' },
+    { level: 'error', body: ['    at charge (/srv/b.js:1:2)'] },
+    { level: 'error', continues: true },
+    { message: 'GET /orders 500' },
+    { fields: { a: expect.stringMatching(/^\[+\]+$/), b: 'NaN' } },
+  ]);
 });

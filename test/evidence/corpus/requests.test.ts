@@ -1,6 +1,8 @@
 /** Replays a healthy stack whose application has logged other lines. */
+
 import { expect, test } from 'vitest';
 import { findErrorChain } from '../../../source/logs/last-error.ts';
+import { showWhole } from '../../../source/model/quotes.ts';
 import { loadRecording } from './recording.ts';
 import { isolateSavedState, replay } from './replay.ts';
 
@@ -198,4 +200,15 @@ test.for([
   ],
 ] as const)('the trace %j is quoted as %j', ([trace, errors]) => {
   expect(findErrorChain(trace.split('\n'))).toEqual(errors);
+});
+
+test("the error of a failed request is shown whole, with the server's DETAIL and HINT, and stored without its value", async () => {
+  const message = 'psycopg2.errors.InternalError_: template database "template1" has a mismatch in row "ann"';
+  const details = ['DETAIL:  It was created using collation version 2.36.', 'HINT:  Rebuild all objects.'];
+  const trace = ['Traceback (most recent call last):', '  File "a.py", line 1', message, ...details, ''];
+  const { reasons } = await judge(answer('500 500 500').map((line) => [...trace, line].join('\n')));
+  const shown = reasons.flatMap((reason) => (reason.evidence ?? []).map((line) => showWhole(line, reason)));
+  expect(shown).toContain(`web logs: ${[message, ...details].join('\n').replaceAll(':  ', ': ')}`);
+  expect(JSON.stringify(reasons)).toContain('template1');
+  expect(JSON.stringify(reasons)).not.toContain('\\"ann');
 });

@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
+import { wholeError } from '../../../source/base/finding.ts';
 import { createLogRedactor } from '../../../source/base/redact/log-redactor.ts';
 import { createErrorList, isRecurring, toErrorRows } from '../../../source/evidence/classify/error-list.ts';
 import { findClientErrors, findServerErrors } from '../../../source/evidence/classify/occurrences.ts';
-import { findLastError } from '../../../source/logs/last-error.ts';
+import { findFirstErrorBefore, findLastError } from '../../../source/logs/last-error.ts';
 import { classifyErrorCounter } from '../../../source/systems/advice/client-errors/classify.ts';
 
 const env = { DATABASE_URL: 'postgres://shop:s3cret-word@dbx:5439/shop', API_URL: 'http://api:8080' };
@@ -208,4 +209,40 @@ test("Patroni's own error without a message is not listed as a client's", () => 
   ];
   expect(listRows('', [head, ...traceback].join('\n'))).toEqual([]);
   expect(listRows('', head)).toEqual([]);
+});
+
+test("a server's error is kept whole for the terminal, and its values stay out of JSON", () => {
+  const log = [
+    'ERROR:  invalid input syntax for type integer: "ann@example.org"',
+    'DETAIL:  Row of ann@example.org with s3cret-word.',
+    'HINT:  Cast it.',
+    'STATEMENT:  select $1::int',
+  ];
+  const [row] = listRows('', log.join('\n'));
+  expect(row?.[wholeError]).toBe(
+    'invalid input syntax for type integer: "ann@example.org"\nDETAIL: Row of ann@example.org with ***.\nHINT: Cast it.',
+  );
+  expect(JSON.stringify(row)).not.toContain('ann@');
+});
+
+test.for([
+  ['ERROR:  duplicate key value violates unique constraint "a"', 'DETAIL:  Key (api_token)=(Marked9) already exists.'],
+  [
+    'ERROR:  null value violates not-null constraint',
+    'DETAIL:  Failing row contains (Marked9).',
+    'STATEMENT:  insert into users (password) values ($1)',
+  ],
+  ['ERROR:  syntax error at or near "\'Marked9\'"', "STATEMENT:  alter role ann password to 'Marked9'"],
+])('the values are masked on the terminal too, if one of them may be a secret: %s', (log) => {
+  const [row] = listRows('', log.join('\n'));
+  expect(row?.[wholeError] ?? row?.text).not.toContain('Marked9');
+});
+
+test('of the errors with which a program gives up, the first of its last run is the cause', () => {
+  const run = (pid: number) => [
+    `[ALERT]    (${pid}) : cannot bind socket`,
+    `[ALERT]    (${pid}) : Some protocols failed to start`,
+  ];
+  const lines = ['[ALERT]    (1) : an old error', '[NOTICE]   (1) : starting', ...run(1), ...run(2)];
+  expect(findFirstErrorBefore(lines, findLastError(lines) ?? '')).toBe(run(2)[0]);
 });

@@ -15,7 +15,7 @@ describe("an application's errors", () => {
     ['TypeError: no order 2', ['TypeError: no order ID', '    at frame (/app/a.js:1:2)']],
     ['KeyError: 2', ['Traceback (most recent call last):', '  File "a.py", line 1, in frame', 'KeyError: ID']],
     [
-      'java.io.IOException: order 2',
+      'failed: java.io.IOException: order 2',
       ['12:00:0ID ERROR failed', 'java.io.IOException: order ID', '\tat frame(A.java:1)'],
     ],
     ['panic: order 2', ['panic: order ID', '', 'goroutine 1 [running]:', 'main.frame()', 'exit status 2']],
@@ -49,16 +49,11 @@ test("lines are merged by time, without escape sequences or any service's secret
     backend: { env: { API_KEY: 'hunter-two', PLAIN: 'hunter-three' }, secretValues: ['hunter-three'] },
   });
   feed.show(null);
-  write('backend', 'dropped', 'Error: hunter-one', '  at hunter\x1b[1m-two');
+  write('backend', 'dropped', 'Error: hunter-one', '  at hunter-two (a.js:1:2)', 'hunter\x1b[1m-two');
   write('redis1', '\x1b]0;title\x07ready');
   write('backend', '{"msg":"hunter-three"}');
-  expect(feed.read(null, 4, Infinity).lines.map(({ text }) => text)).toEqual([
-    'Error: ***',
-    '  at ***',
-    'ready',
-    '***',
-  ]);
-  expect(feed.listErrors()[0]?.listStack()).toEqual(['Error: ***', '  at ***']);
+  expect(feed.read(null, 4, Infinity).lines.map(({ text }) => text)).toEqual(['Error: ***', '***', 'ready', '***']);
+  expect(feed.listErrors()[0]?.listStack()).toEqual(['  at *** (a.js:1:2)']);
   expect(feed.read(null, 4, view.snapshot.at - 5_000).lines).toMatchObject([{ text: 'dropped' }]);
 });
 
@@ -124,4 +119,14 @@ describe("a container's description", () => {
       'Could not be read': { processes: 'forbidden' },
     });
   });
+});
+
+test('an entry takes one row, and a secret stays masked when its field is flattened or has several lines', () => {
+  const { feed, write } = openFakeFeed(view);
+  const err = { message: 'no order', stack: 'Error: no order\n    at total (/app/a.js:1:2)' };
+  const secrets = { credentials: { value: 'hunter-one' }, privateKey: 'hunter-two\nhunter-three' };
+  write('backend', JSON.stringify({ level: 50, msg: 'failed', err, ...secrets }), 'next');
+  const [row] = feed.read(null, 2, Infinity).lines;
+  expect(row).toMatchObject({ text: expect.stringMatching(/^failed: no order/), more: '+2 lines' });
+  expect(JSON.stringify([row, feed.listErrors()[0]?.listStack()])).not.toContain('hunter');
 });

@@ -301,7 +301,8 @@ function tinyLines(...texts: string[]) {
     write(slot, text);
     seq[slot] = slot + 1;
   }
-  const shared: SharedLogMemory = { chunk, offset, length, seq, chunks };
+  const next = new Int32Array(new SharedArrayBuffer(4 * texts.length)).fill(-1);
+  const shared: SharedLogMemory = { chunk, offset, length, seq, next, revision: seq, chunks };
   const lines = { shared, size: texts.length, slotAt: (position: number) => position, version: 1 };
   return { lines, write, chunks, chunk, seq };
 }

@@ -117,14 +117,14 @@ test('"no match" is marked as provisional while the search is still running', ()
   expect(output()).toMatch(/^no match.*still searching/);
 });
 
-test('marked lines are copied in log order with their original text', () => {
+test('marked lines are copied in log order, without their colours', () => {
   const logs = fakeLogs(lines(['one', '\x1b[31mtwo', 'three']));
   const { press, written, output } = setUp(logs);
   press('log-follow', 'log-mark', { ui: 'move', by: -2 }, 'log-mark', 'log-copy');
   expect(copied(written)).toEqual(['one\nthree']);
   expect(output()).toMatch(/^copied 2 lines/);
   press('back', { ui: 'jump', to: 'first' }, { ui: 'move', by: 1 }, 'log-copy');
-  expect(copied(written).at(-1)).toBe('\x1b[31mtwo');
+  expect(copied(written).at(-1)).toBe('two');
 });
 
 test('a copy that exceeds the terminal limit is truncated, with a message', () => {

@@ -55,9 +55,9 @@ test('the counts of a long run add up, and every line is still saved', () => {
 test('a search that begins with ! hides the matching lines', async () => {
   const { screen } = await openLog([start, ...heartbeats(0, 40)]);
   screen.type('/!');
-  await screen.until(/no action.*hides 0 lines/s);
+  await screen.until(/no action.*hides 0 entries/s);
   screen.type('no act|nothing\r');
-  await screen.until((text) => /listening.*hides 80 lines/s.test(text) && !text.includes('no action'));
+  await screen.until((text) => /listening.*hides 80 entries/s.test(text) && !text.includes('no action'));
   screen.type('/!.\r');
   await screen.until(/the filters hide all 81 lines\n hiding matches of \/\.; press Esc/);
   screen.type('\x1b');

@@ -21,6 +21,7 @@ function linesShown({ from = 0, to = 99, bottom = to, hits = [] }: Lines = {}): 
     first: () => id(from),
     slots: () => Int32Array.from({ length: to - from + 1 }, (_, index) => id(from + index).slot),
     last: () => id(to),
+    nextError: () => null,
     nextMatch(line, direction) {
       const beyond = line === null ? to + 1 : at(line);
       const found = direction > 0 ? hits.find((hit) => hit > beyond) : hits.findLast((hit) => hit < beyond);

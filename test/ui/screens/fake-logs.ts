@@ -1,5 +1,9 @@
+import { setCancellableTimeout } from '../../../source/base/wait.ts';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
+import { createEntrySearch } from '../../../source/logs/entry/search.ts';
+import { createMuteTest, createSelectorTest } from '../../../source/logs/entry/selectors.ts';
 import { createLogMasker } from '../../../source/logs/mask.ts';
+import { createLogSieve } from '../../../source/logs/sieve.ts';
 import type {
   LineKind,
   LogBuffer,
@@ -56,9 +60,14 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
     const source = service === null ? -1 : services.indexOf(service);
     buffer.add({ source, kind, at, entry, text: typeof text === 'string' ? Buffer.from(text) : text, cut });
   };
+  const { mask } = createLogMasker();
+  const sieveOptions = { mask, after: setCancellableTimeout, onProgress() {} };
+  const focused = createLogSieve(buffer, createSelectorTest, sieveOptions);
+  const muted = createLogSieve(buffer, createMuteTest, sieveOptions);
   const addLines = (more: readonly FakeLine[]) => {
     for (const line of more) add(line);
-    buffer.settle();
+    const heads = buffer.settle().map(buffer.head);
+    for (const sieve of [focused, muted]) sieve.test(heads);
     isNew = true;
     for (const listener of listeners) listener();
   };
@@ -66,6 +75,9 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
   return {
     buffer,
     finder,
+    focused,
+    muted,
+    setMutes: async (next) => muted.set(next.length === 0 ? null : next),
     follower: {
       select: (names) => chosen.push(names),
       sources: services.map((service, index) => ({
@@ -73,7 +85,7 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
         state: options.states?.[service] ?? 'following',
       })),
       isListed: true,
-      mask: createLogMasker().mask,
+      mask,
       error: options.error ?? null,
       subscribe: () => () => {},
       stop: () => {},
@@ -100,7 +112,10 @@ function fakeFinder(buffer: LogBuffer, slow: boolean): LogFinder {
   let expression: RegExp | null = null;
   let error: string | null = null;
   const all = () => Array.from({ length: buffer.size }, (_, position) => buffer.slotAt(position));
-  const matches = (slot: number) => expression?.test(buffer.text(slot)) === true;
+  const matches = (slot: number) =>
+    expression !== null &&
+    buffer.head(slot) === slot &&
+    createEntrySearch(expression)(buffer.entrySlots(slot).map(buffer.text));
   return {
     search(wanted) {
       pattern = wanted === '' ? null : wanted;

@@ -75,7 +75,7 @@ test('a pattern wider than the terminal shows its end while it is typed, and the
   screen.type(`l/${'long '.repeat(14)}end`);
   expect(await screen.until(/end▏/)).toMatch(/ 0 matches.*\n(╰.*\n)? \/….*long end▏ *\n?$/);
   screen.type('\r');
-  expect(await screen.until(/f follow/)).toMatch(/\/long long .*… 0 matches/);
+  expect(await screen.until(/Esc back/)).toMatch(/\/long long .*… 0 matches/);
 });
 
 test('a line with carriage returns shows its final state, or all of its text in raw mode', () => {
@@ -95,7 +95,7 @@ test('the status line explains where a hidden match is', () => {
     return /the match .*\S/.exec(status)?.[0] ?? null;
   };
   const json = '{"level":"info","ts":"2026-11-23T21:04:11Z","caller":"raft/raft.go:42","msg":"all is well"}';
-  expect(matchHint(json, 'caller')).toMatch(/raw line.* u\b/);
+  expect(matchHint(json, 'caller')).toMatch(/inside the entry.*Enter or u\b/);
   expect(matchHint(json, 'well')).toBeNull();
   expect(matchHint(json, 'caller', {}, { raw: true, stamps: 'none' })).toBeNull();
   const long = `${'a lot of words '.repeat(20)}needle`;

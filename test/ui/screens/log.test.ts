@@ -29,8 +29,8 @@ for (const [columns, rows] of sizes) {
     const screen = await openAllLogs(fakeLogs(failover), [columns, rows]);
     const text = screen.text();
     expect(text).toMatch(/following ─+ \d+–58 of 58/);
-    expect(text).toMatch(/21:04:05(\.500)? patroni1 {2}E duplicate key value violates/);
-    expect(text).toMatch(/21:04:05(\.500)? patroni1 {4}DETAIL:/);
+    expect(text).toMatch(/21:04:05(\.500)? patroni1 {2}E duplicate key value violat.* \+2 lines/);
+    expect(text).not.toContain('DETAIL:');
     expect(text).toMatch(/patroni2 +── restarted ───/);
     await expect(`${text}\n`).toMatchFileSnapshot(`log-following-${columns}x${rows}.txt`);
   });
@@ -47,8 +47,12 @@ for (const [columns, rows] of sizes) {
     );
     screen.advanceTime(1_000);
     const text = await screen.until(/paused · 1 204 new/);
-    const lines = (shown: string) => shown.split('\n').slice(2, -3);
-    expect(lines(text)).toEqual(lines(before));
+    const lines = (shown: string) =>
+      shown
+        .split('\n')
+        .slice(2, -3)
+        .filter((line) => /\d/.test(line));
+    expect(lines(text).slice(0, lines(before).length)).toEqual(lines(before));
     await expect(`${text}\n`).toMatchFileSnapshot(`log-paused-${columns}x${rows}.txt`);
     screen.type('G');
     expect(await screen.until(/services · following/)).toMatch(/request 1203/);
@@ -70,7 +74,7 @@ for (const [columns, rows] of sizes) {
     const screen = await openAllLogs(fakeLogs(hostileLines), [columns, rows]);
     const text = screen.text();
     expect(text).toMatch(/name {4}value {3}unit/);
-    expect(text).toMatch(/E 库存不足 {2}order=\{"id":1204/);
+    expect(text).toMatch(/E 库存不足 {2}path="\/orders new"/);
     if (columns > 60) expect(text).toMatch(/xxx … 1\.0 MB more/);
     await expect(`${text}\n`).toMatchFileSnapshot(`log-nasty-${columns}x${rows}.txt`);
   });
@@ -79,11 +83,11 @@ for (const [columns, rows] of sizes) {
 test('long lines can be wrapped or scrolled horizontally', async () => {
   const screen = await openAllLogs(fakeLogs(failover), [80, 24]);
   screen.type('w');
-  await expect(`${await screen.until(/\n +\(1204, 'cup'\)/)}\n`).toMatchFileSnapshot('log-wrapped-80x24.txt');
+  await expect(`${await screen.until(/\n +"orders_pkey" \+2 lines/)}\n`).toMatchFileSnapshot('log-wrapped-80x24.txt');
   screen.type('w');
-  await screen.until(/INSERT INTO orders \(id?.*›/);
+  await screen.until(/duplicate key.*› \+2 lines/);
   screen.type('\x1b[C');
-  expect(await screen.until(/‹/)).toMatch(/‹T INTO orders \(id, item\) VALUES \(1204, 'cup'\)/);
+  expect(await screen.until(/‹/)).toMatch(/‹ue violates unique constraint "orders/);
 });
 
 test('timestamps cycle through time of day, full date, relative and none', async () => {
@@ -128,8 +132,8 @@ test('with NO_COLOR a log has the same text and no colours', async () => {
 });
 
 test('a level filter applies to all lines of an entry, and notes are shown at every level', () => {
-  const text = renderLogText(fakeLogs(failover), { levels: ['error'] });
-  expect(text).toMatch(/E duplicate key.*\n.*DETAIL:.*\n.*STATEMENT:/);
+  const text = renderLogText(fakeLogs(failover), { levels: ['error'] }, { raw: true }, [120, 40]);
+  expect(text).toMatch(/E .*duplicate key.*\n.*DETAIL:.*\n.*STATEMENT:/);
   expect(text).toMatch(/patroni2 +── killed/);
   expect(text).not.toMatch(/no action|WAL stream/);
 });

@@ -1,21 +1,21 @@
-import { postgresSeverityIn } from '../base/log-formats/postgres-json.ts';
-import { forEachJsonPair, jsonValueText } from '../base/log-formats/scan-json.ts';
-import { type LogLevel, logLevels } from './types.ts';
+import { postgresSeverityIn } from '../../base/log-formats/postgres-json.ts';
+import { forEachJsonPair, jsonValueText } from '../../base/log-formats/scan-json.ts';
+import { type LogLevel, logLevels } from '../types.ts';
 
 /** Lowercase level names used by known systems and libraries. PostgreSQL's LOG needs no action, so it maps to info. */
 const namesByLevel: Readonly<Record<LogLevel, string>> = {
-  debug: 'trace trc verbose silly finest finer fine debug dbug dbg debug1 debug2 debug3 debug4 debug5',
+  debug: 'trace trc trce verbose silly finest finer fine debug dbug dbg debug1 debug2 debug3 debug4 debug5',
   info: 'info inf information informational log http',
   notice: 'notice success',
   warning: 'warn warning wrn',
-  error: 'error err eror severe',
+  error: 'error err eror severe fail',
   fatal: 'fatal ftl panic dpanic crit critical alert emerg emergency',
 };
 const levelsByName = new Map(logLevels.flatMap((level) => namesByLevel[level].split(' ').map((name) => [name, level])));
 const redisMarks: Readonly<Record<string, LogLevel>> = { '.': 'debug', '-': 'info', '*': 'notice', '#': 'warning' };
 const klogLetters: Readonly<Record<string, LogLevel>> = { I: 'info', W: 'warning', E: 'error', F: 'fatal' };
 export const jsonLevelKeys: ReadonlySet<string> = new Set(
-  'level severity lvl levelname loglevel log_level log.level Level Severity @level @l'.split(' '),
+  'level severity lvl levelname level_name loglevel log_level log.level LogLevel Level Severity @level @l'.split(' '),
 );
 
 /** A level name counts only within this many leading characters; later it is part of the message. */
@@ -31,12 +31,17 @@ const postgresHead = /(?:^|[\s>|\]])(DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|F
 const postgresDetail = /(?:^|[\s>|\]])(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT): {2}/;
 // E1123 21:10:57.123456, as Kubernetes components write it
 const klogHead = /^([IWEF])\d{4} \d\d:\d\d:\d\d/;
+// PHP Fatal error:  Uncaught …, which PHP-FPM passes on as a NOTICE
+const phpHead = /(?:^|\] |PHP message: )PHP (?:(Fatal|Parse) error|(Warning|Notice)|Deprecated): /;
+// The formats of Monolog (`] app.ERROR: `), of .NET's console (`fail: Shop.Orders[0]`) and of Ruby's Logger
+const namedLevelHead =
+  /^\[[^\]]+\] [\w-]+\.([A-Z]{4,9}): |^([a-z]{4}): [\w.]+\[\d+\]$|^[A-Z], \[[^\]]+\] +([A-Z]+) -- /;
 // level=warn
 const logfmt = /(?:^|\s)(?:level|lvl|severity|loglevel)="?([A-Za-z]{3,13})"?(?:\s|$)/;
 const levelNames =
   'TRACE|DEBUG|VERBOSE|INFO|NOTICE|WARN|WARNING|ERROR|ERR|SEVERE|CRIT|CRITICAL|FATAL|PANIC|ALERT|EMERG|EMERGENCY';
 // Matches a level in brackets or bars, such as `[WARN]`, `<error>` or `|info|`.
-const bracketed = new RegExp(`[[(<|] ?(${levelNames}) ?[\\])>|:]`, 'i');
+const bracketed = new RegExp(`[[(<|] ?(${levelNames}) {0,6}[\\])>|:]`, 'i');
 // A level in capitals as a word of its own, such as `21:10:57 ERROR failed`.
 const inCapitals = new RegExp(`(?:^|[\\s\\]|:])(${levelNames})(?=[\\s:|\\],!]|$)`);
 // A level that opens the line, such as `error: …`, `psql: error: …` or `npm ERR! …`.
@@ -50,6 +55,8 @@ const thrown =
   /^(?:Uncaught |Unhandled |\[)?(?:[\w.$]{0,100}(?:Error|Exception)(?:: | \[|$)|\w{1,40}::[\w:]{0,100}Error \()/;
 const colourCodes = /\x1b\[[0-9;:]{0,40}m/g;
 
+export const isErrorLevel = (level: LogLevel | null): boolean => level === 'error' || level === 'fatal';
+
 /** Parses the log level from the start of a line. Returns null if the line has none. */
 export function parseLogLevel(text: string): LogLevel | null {
   const first = text.charCodeAt(0);
@@ -58,6 +65,7 @@ export function parseLogLevel(text: string): LogLevel | null {
   return parseTextLevel(head.includes('\x1b') ? head.replace(colourCodes, '') : head);
 }
 
+/** Tries the formats of particular programs, and then the level's name. */
 function parseTextLevel(head: string): LogLevel | null {
   const redis = redisHead.exec(head);
   if (redis !== null) return redisMarks[redis[1] ?? ''] ?? null;
@@ -70,6 +78,16 @@ function parseTextLevel(head: string): LogLevel | null {
   const klog = klogHead.exec(head);
   if (klog !== null) return klogLetters[klog[1] ?? ''] ?? null;
 
+  const php = head.includes('PHP ') ? phpHead.exec(head) : null;
+  if (php !== null) return php[1] === undefined ? (levelOfName(php[2]) ?? 'notice') : 'fatal';
+
+  const named = namedLevelHead.exec(head);
+  if (named !== null) return levelOfName(named[1] ?? named[2] ?? named[3]);
+
+  return findLevelName(head);
+}
+
+function findLevelName(head: string): LogLevel | null {
   const pair = logfmt.exec(head);
   if (pair !== null) return levelOfName(pair[1]);
 
@@ -96,11 +114,11 @@ function parseJsonLevel(text: string): LogLevel | null {
   let level = levelOfName(postgresSeverityIn(head));
   if (level !== null) return level;
 
-  // Returning true ends the scan, so the first level key decides.
+  // Monolog's `level` is a number on a scale of its own, and `level_name` follows. So the first known value decides.
   forEachJsonPair(head, (key, from, to) => {
     if (!jsonLevelKeys.has(key)) return false;
     level = parseJsonLevelValue(jsonValueText(text, from, to));
-    return true;
+    return level !== null;
   });
   return level;
 }
@@ -111,7 +129,7 @@ export function parseJsonLevelValue(value: string): LogLevel | null {
   if (level !== null) return level;
 
   const number = /^\d{2,3}$/.test(value) ? Number(value) : 0;
-  if (number < 10 || number > 100) return null;
+  if (number < 10 || number >= 100) return null;
   if (number < 30) return 'debug';
   if (number < 40) return 'info';
   if (number < 50) return 'warning';

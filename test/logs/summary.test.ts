@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
-import { parseLogLine } from '../../source/logs/parse-line.ts';
-import { parseForDisplay } from '../../source/logs/request-line.ts';
+import { readLogEntry } from '../../source/logs/entry/entry.ts';
+import { joinSummary, summarizeEntry } from '../../source/logs/entry/summary.ts';
+
+const summarize = (text: string) => summarizeEntry(readLogEntry(text.split('\n')));
 
 const req = { id: 5, method: 'GET', url: '/nope', query: {}, headers: { host: 'localhost' } };
 const pino = { level: 30, req, res: { statusCode: 404 }, responseTime: 2, user: 7, msg: 'request completed' };
@@ -22,24 +24,20 @@ test.each([
   ['Fastify', { res: { statusCode: 200 }, responseTime: 3.21, msg: 'done' }, '200 3.2 ms  done'],
   ['an unknown unit', { method: 'GET', path: '/', status: 200, duration: 3 }, 'GET / 200 duration=3'],
 ])('a request begins with its method, path, status and duration: %s', (_, record, expected) => {
-  expect(parseForDisplay(JSON.stringify(record)).message).toBe(expected);
+  expect(summarize(JSON.stringify(record)).message).toBe(expected);
 });
 
 test('the other fields follow, the nested ones last', () => {
-  expect(parseForDisplay(JSON.stringify(pino)).fields.map(([name]) => name)).toEqual(['user', 'req', 'res']);
+  expect(summarize(JSON.stringify(pino)).fields).toBe('user=7 req.id=5 req.headers.host=localhost');
 });
 
-test.each(['{"msg":"paid","method":"card","path":"/tmp/a","status":200}', '{"req":"{"}', 'GET / 200'])(
-  '%s is left alone',
-  (text) => expect(parseForDisplay(text)).toEqual(parseLogLine(text)),
-);
-
 test.each([
-  ['2027/01/04 23:28:49 HTTPRequest [I] router: completed GET /', 'HTTPRequest [I] router: completed GET /'],
-  ['2027/01/04 23:28:49.123456 main.go:12: ready', 'main.go:12: ready'],
-  ['2027/01/04 23:28:49 ', '2027/01/04 23:28:49 '],
-  ['due 2027/01/04 23:28:49 at the latest', 'due 2027/01/04 23:28:49 at the latest'],
-])("Go's leading timestamp is dropped only for display: %s", (text, expected) => {
-  expect(parseForDisplay(text).message).toBe(expected);
-  expect(parseLogLine(text).message).toBe(text);
+  ['{"msg":"paid","method":"card","path":"/tmp/a","status":200}', 'paid  method=card path=/tmp/a status=200'],
+  ['{"req":"{"}', 'req={'],
+  ['GET / 200', 'GET / 200'],
+])('%s is no request', (text, row) => expect(joinSummary(summarize(text))).toBe(row));
+
+test('JSON that is nested 1,000 deep is cut with a notice', () => {
+  const { fields } = summarize(`{"msg":"deep","a":${'{"a":'.repeat(1_000)}1${'}'.repeat(1_001)}`);
+  expect(fields).toBe('a.a.a.a.a.a.a.a="… nested more than 8 deep"');
 });
