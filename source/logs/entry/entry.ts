@@ -4,7 +4,14 @@ import type { LogLevel } from '../types.ts';
 import { flattenFields, type LogField } from './fields.ts';
 import { type FirstLine, parseFirstLine } from './first-line.ts';
 import { parseLogLevel } from './levels.ts';
-import { isStackFrame, isThrowLocation, isTracebackStart, listExceptions, withoutTags } from './traces.ts';
+import {
+  isStackFrame,
+  isThrowLocation,
+  isTracebackStart,
+  listExceptions,
+  namesException,
+  withoutTags,
+} from './traces.ts';
 
 /** An entry's time and service are those of its first line. Its texts are neither masked nor sanitized. */
 export type LogEntry = {
@@ -122,20 +129,21 @@ export const isErrorField = ({ name, value, isJson }: LogField): boolean =>
 
 const findErrorField = (fields: readonly LogField[]): string | null => fields.find(isErrorField)?.value ?? null;
 
-/** Java and Python print the root cause last. */
-const findException = (title: string, body: readonly string[]): string | null =>
-  body.length === 0
-    ? null
-    : (listExceptions([isTracebackStart(title) ? title : '', ...body])
-        .at(-1)
-        ?.trim() ?? null);
+/** Java and Python print the root cause last. pino-pretty indents the whole trace. */
+function findException(title: string, body: readonly string[]): string | null {
+  const last = listExceptions([isTracebackStart(title) ? title : '', ...body]).at(-1);
+  if (last !== undefined) return last.trim();
+  const firstFrame = body.findIndex(isStackFrame);
+  const above = body[firstFrame - 1]?.trim() ?? '';
+  return namesException(above) ? above : null;
+}
 
 /** Returns the message with its error, on one line. The colours of a message without an error are kept. */
 export function formatHeadline({ message, error }: Pick<LogEntry, 'message' | 'error'>): string {
   if (error === null) return message;
   // winston appends the error's own message to that of the call, but not its class.
-  const isRepeated = message.includes(error.replace(/^[\w.$]+: /, ''));
-  if (isRepeated) return message;
+  const withoutClass = error.replace(/^[\w.$]+: /, '');
+  if (message.includes(error) || (withoutClass.includes(' ') && message.endsWith(withoutClass))) return message;
   return message === '' ? error : `${message.replace(/[\s:.]{1,9}$/, '')}: ${error}`;
 }
 

@@ -80,6 +80,14 @@ const prefixPatterns = [
   String.raw`\[${levelName}\] +\((?<pid>\d+)\) : `,
   // Monolog: [2027-01-04 23:28:49] app.ERROR:
   String.raw`\[${time}\] (?<logger>[\w-]+)\.[A-Z]{4,9}: `,
+  // loguru: 2027-01-04 23:28:49.123 | ERROR    | shop:total:11 -
+  String.raw`${time} \| [A-Z]+ *\| (?<caller>\S+) - `,
+  // pino-pretty: [23:28:49.123] ERROR (7):
+  String.raw`\[${time}\] ${levelName} \((?<pid>[^)]+)\): `,
+  // logrus at a terminal: ERRO[0000]
+  String.raw`[A-Z]{4}\[\d[^\]]*\] `,
+  // zap's console, whose parts are separated by tabs
+  String.raw`${time}\t${levelName}\t(?<caller>\S+\.go:\d+)\t`,
   // Any time, with or without a level. A word in capitals may be a time zone.
   String.raw`(?:${time}|\[${time}\])\s+(?!UTC)(?:${level}\s*)?`,
   // Rails, with its default tag
@@ -118,7 +126,7 @@ function parseTextLine(text: string, plain: string): FirstLine {
 }
 
 function matchPrefix(line: string): RegExpExecArray | null {
-  if (!/^[\d[]|^[A-Z], /.test(line)) return null;
+  if (!/^(?:[\d[]|[A-Z], |[A-Z]{4}\[)/.test(line)) return null;
   for (const pattern of prefixPatterns) {
     const match = pattern.exec(line);
     if (match !== null) return match;

@@ -4,12 +4,12 @@ import { type LogLevel, logLevels } from '../types.ts';
 
 /** Lowercase level names used by known systems and libraries. PostgreSQL's LOG needs no action, so it maps to info. */
 const namesByLevel: Readonly<Record<LogLevel, string>> = {
-  debug: 'trace trc trce verbose silly finest finer fine debug dbug dbg debug1 debug2 debug3 debug4 debug5',
+  debug: 'trace trac trc trce verbose silly finest finer fine debug debu dbug dbg debug1 debug2 debug3 debug4 debug5',
   info: 'info inf information informational log http',
   notice: 'notice success',
   warning: 'warn warning wrn',
-  error: 'error err eror severe fail',
-  fatal: 'fatal ftl panic dpanic crit critical alert emerg emergency',
+  error: 'error erro err eror severe fail',
+  fatal: 'fatal fata ftl panic pani dpanic crit critical alert emerg emergency',
 };
 const levelsByName = new Map(logLevels.flatMap((level) => namesByLevel[level].split(' ').map((name) => [name, level])));
 const redisMarks: Readonly<Record<string, LogLevel>> = { '.': 'debug', '-': 'info', '*': 'notice', '#': 'warning' };
@@ -33,9 +33,10 @@ const postgresDetail = /(?:^|[\s>|\]])(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACK
 const klogHead = /^([IWEF])\d{4} \d\d:\d\d:\d\d/;
 // PHP Fatal error:  Uncaught …, which PHP-FPM passes on as a NOTICE
 const phpHead = /(?:^|\] |PHP message: )PHP (?:(Fatal|Parse) error|(Warning|Notice)|Deprecated): /;
-// The formats of Monolog (`] app.ERROR: `), of .NET's console (`fail: Shop.Orders[0]`) and of Ruby's Logger
+// The formats of Monolog (`] app.ERROR: `), of .NET's console (`fail: Shop.Orders[0]`), of logrus (`ERRO[0000]`) and
+// of Ruby's Logger
 const namedLevelHead =
-  /^\[[^\]]+\] [\w-]+\.([A-Z]{4,9}): |^([a-z]{4}): [\w.]+\[\d+\]$|^[A-Z], \[[^\]]+\] +([A-Z]+) -- /;
+  /^\[[^\]]+\] [\w-]+\.([A-Z]{4,9}): |^([a-z]{4}): [\w.]+\[\d+\]$|^[A-Z], \[[^\]]+\] +([A-Z]+) -- |^([A-Z]{4})\[\d/;
 // level=warn
 const logfmt = /(?:^|\s)(?:level|lvl|severity|loglevel)="?([A-Za-z]{3,13})"?(?:\s|$)/;
 const levelNames =
@@ -82,7 +83,7 @@ function parseTextLevel(head: string): LogLevel | null {
   if (php !== null) return php[1] === undefined ? (levelOfName(php[2]) ?? 'notice') : 'fatal';
 
   const named = namedLevelHead.exec(head);
-  if (named !== null) return levelOfName(named[1] ?? named[2] ?? named[3]);
+  if (named !== null) return levelOfName(named.slice(1).find(Boolean));
 
   return findLevelName(head);
 }

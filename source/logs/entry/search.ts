@@ -26,7 +26,7 @@ export function createEntrySearch(expression: RegExp): (lines: readonly string[]
 
 /** The words that the reading of an entry may add to those that were logged. */
 const addedWords =
-  'pid session app role master replica child sentinel connection logger thread tag client method path status database statement user nested more than deep';
+  'pid session app role master replica child sentinel connection caller logger thread tag client method path status database statement user nested more than deep';
 
 /**
  * Reading an entry takes ten times as long as searching it. So if the expression is plain text, an entry is read only

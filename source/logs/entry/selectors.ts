@@ -20,7 +20,9 @@ const lastingName =
 export function findRequestIds({ fields, message, body }: LogEntry): readonly string[] {
   // sqlcommenter and Rails put the id in a comment of the statement, which PostgreSQL logs below its error.
   const statements = body.filter((line) => line.includes('/*')).map((line) => line.replace(/\/\*|\*\//g, ' '));
-  const named = [...fields, ...statements.flatMap(findInlineFields)].filter(isRequestId).map(toId);
+  const named = [...fields, ...statements.flatMap(findInlineFields), ...listIndentedFields(body)]
+    .filter(isRequestId)
+    .map(toId);
   if (named.length > 0) return [...new Set(named)];
 
   const candidates = fields.filter(({ name }) => !lastingName.test(name));
@@ -30,6 +32,13 @@ export function findRequestIds({ fields, message, body }: LogEntry): readonly st
   const id = whole ?? inText.map(([text]) => text).find((text) => !lasting.includes(text));
   return id === undefined ? [] : [id];
 }
+
+/** pino-pretty and Node.js's console print an object's fields on lines of their own, as in `  reqId: "…"`. */
+const listIndentedFields = (body: readonly string[]): readonly LogField[] =>
+  body
+    .map((line) => /^ +"?([\w.-]+)"?: ["']?([\w.-]+)["']?,?$/.exec(line))
+    .filter((match) => match !== null)
+    .map(([, name = '', value = '']) => ({ name, value }));
 
 /** A trace id of zeros means that there is no trace (W3C Trace Context). */
 const isRequestId = ({ name, value }: LogField): boolean =>

@@ -3,7 +3,7 @@
 const framePattern = new RegExp(
   [
     /^\s+at .{0,300}(?:\(|:\d)/, // Node.js, Java and .NET
-    /^[\s|]+File "/, // Python
+    /^[\s|>]+File "/, // Python, also in an exception group and from loguru
     /^\s*(?:from )?\S{1,300}(?: \([\w.]+\) \S{1,300})?:\d+:in [`'][^']*'$/, // Ruby, and Rails with a gem's version
     /^#\d+ (?:\S{1,300}\(\d+\): |\{main\}|\[internal)/, // PHP
     /^\t\S{1,300}\.go:\d/, // Go
@@ -34,7 +34,7 @@ const exceptionPatterns = [
   // Node.js, Python, Java and .NET: `TypeError: x is null`, possibly after a prefix
   /^(?:Caused by: | ?---> |Unhandled exception\. |Exception in thread "[^"]*" |Uncaught )?[\w.$:\\]{0,200}(?:[Ee]rror|Exception)\b[^:]{0,40}: \S/,
   /^(?:[a-z]\w{0,60}\.){1,12}[A-Z]\w{0,80}(?:Error|Exception)$/, // Java, without a message
-  /^\w{1,60}::[\w:]{0,200}Error \(|^(?!Traceback)[A-Z][\w:]{0,200} \(.*\):$/, // Rails: `PG::Error (…):`
+  /^[A-Z][\w:]{0,200}Error \(|^(?!Traceback)[A-Z][\w:]{0,200} \(.*\):$/, // Rails: `PG::Error (…):`
   /^(?:PHP )?Fatal error: /, // PHP
   /^panic: /, // Go
   /panicked at /, // Rust
