@@ -14,6 +14,7 @@ const names = [
   'goals',
   'logs',
   'flood',
+  'entries',
   'backlog',
   'errors',
   'status',

@@ -91,7 +91,10 @@ function listFiles(text: string): readonly FileSubject[] {
       .replace(/.*to rootfs (?:\S+ )?at /, '')
       .replace(scriptPrefixPattern, '')
       .match(pathPattern) ?? [];
-  const name = paths.find((path) => path.startsWith('/')) ?? paths[0];
+  // A path with a line's number only says where the failed step is written.
+  const isLocation = (path: string): boolean => new RegExp(`${RegExp.escape(path)}:\\d`).test(text);
+  const absolute = paths.filter((path) => path.startsWith('/'));
+  const name = absolute.find((path) => !isLocation(path)) ?? absolute[0] ?? paths[0];
   return name === undefined ? [] : [{ kind: 'path', name, complaint }];
 }
 

@@ -54,6 +54,10 @@ test.each([
     'address 172.19.0.3 3000',
   ],
   ['Bind for 0.0.0.0:8080 failed: port is already allocated', 'published-port 0.0.0.0 8080'],
+  [
+    'Binding [/etc/haproxy.cfg:3]: cannot bind UNIX socket (Permission denied) [/var/run/haproxy.sock].',
+    'path /var/run/haproxy.sock denied',
+  ],
   ['ERROR: permission denied for table "shop.orders"', ''],
   ['TypeError: x is not a function at /app/a.js', ''],
 ])('the subject of %s', (error, expected) => {
