@@ -23,6 +23,8 @@ const notifyIntervalMs = 100;
 /** Log levels are computed in slices of this duration, so that a key press is never delayed for longer. */
 const levelSliceMs = 3;
 const linesPerClockCheck = 100;
+/** Levels are computed unasked once this many lines lack one, unless a frame still brings many: that is a flood. */
+const levelScanLines = { backlog: 5_000, quietFrame: 100 };
 
 export type LogPipelineOptions = Pick<StackLogFollowerOptions, 'connect' | 'project' | 'now' | 'after'> & {
   readonly bounds?: LogBufferBounds;
@@ -85,6 +87,7 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       const heads = newSlots.map(buffer.head);
       for (const consumer of [finder, focused, muted]) consumer.test(heads);
     }
+    levels.noteNewLines(newSlots.length);
     const isNew = hasStatusChanged || buffer.version !== settledVersion;
     needsNotification = false;
     hasStatusChanged = false;
@@ -145,8 +148,9 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
 
 function createLevelScan(buffer: LogBuffer, after: LogPipelineOptions['after']) {
   let cancelNextLevelSlice: (() => void) | null = null;
+  let unscannedLines = 0;
 
-  /** Caches the levels of the lines before `position`, newest first, so that a level filter need not parse them. */
+  /** Caches the levels of the lines before `position`, newest first, so that a key need not parse them. */
   const computeLevelsBefore = (position: number) => {
     cancelNextLevelSlice = null;
     const until = performance.now() + levelSliceMs;
@@ -161,9 +165,16 @@ function createLevelScan(buffer: LogBuffer, after: LogPipelineOptions['after']) 
     if (remaining > 0) cancelNextLevelSlice = after(1, () => computeLevelsBefore(remaining));
   };
 
+  function start(): void {
+    unscannedLines = 0;
+    if (cancelNextLevelSlice === null) computeLevelsBefore(buffer.size);
+  }
+
   return {
-    start() {
-      if (cancelNextLevelSlice === null) computeLevelsBefore(buffer.size);
+    start,
+    noteNewLines(count: number) {
+      unscannedLines += count;
+      if (unscannedLines >= levelScanLines.backlog && count < levelScanLines.quietFrame) start();
     },
     stop: () => cancelNextLevelSlice?.(),
   };

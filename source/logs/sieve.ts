@@ -4,11 +4,10 @@ import { createSlotQueue } from './finder/finder-queue.ts';
 import { readBufferedEntry } from './read-buffered.ts';
 import type { LogBuffer, LogSieve } from './types.ts';
 
-/** A new test gets more time, so that the frame that answers its key has the result. */
-const sliceMs = { first: 30, later: 8 };
+const sliceMs = 8;
 const entriesPerClockCheck = 32;
 /** This many lines on each side of the cursor are tested first. */
-const nearbyLines = 2_000;
+const nearbyLines = 500;
 
 type Options = {
   readonly mask: (line: string) => string;
@@ -45,8 +44,8 @@ export function createLogSieve<Criterion>(
     });
   }
 
-  function runSlice(ms: number): void {
-    const until = performance.now() + ms;
+  function runSlice(): void {
+    const until = performance.now() + sliceMs;
     while (current !== null && queue.length > 0 && performance.now() < until) {
       for (const head of queue.take(batch, needsTest))
         results[head] = (testEntry(head, current) ? 1 : -1) * (revision[head] ?? 0);
@@ -55,7 +54,7 @@ export function createLogSieve<Criterion>(
 
     cancelSlice = after(0, () => {
       cancelSlice = null;
-      runSlice(sliceMs.later);
+      runSlice();
       onProgress();
     });
   }
@@ -80,8 +79,11 @@ export function createLogSieve<Criterion>(
       current = { criterion, test, needles: test.needles.map((needle) => Buffer.from(needle)) };
       queuePositions(0, buffer.size);
       const position = near === null ? null : buffer.positionOf(near);
-      if (position !== null) queuePositions(position - nearbyLines, position + nearbyLines);
-      runSlice(sliceMs.first);
+      if (position !== null) {
+        queuePositions(position - nearbyLines, position + nearbyLines);
+        queuePositions(position, position + 1);
+      }
+      runSlice();
     },
     test(heads) {
       if (current === null) return;
@@ -91,7 +93,7 @@ export function createLogSieve<Criterion>(
         queue.clear();
         queuePositions(0, buffer.size);
       }
-      runSlice(sliceMs.later);
+      runSlice();
     },
     get criterion() {
       return current?.criterion ?? null;

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -17,7 +17,6 @@ const project = 'entries-bench';
 const lineCount = 100_000;
 const linkBytes = 20_000;
 
-/** Bunyan's format, which lnav knows. */
 const common = { v: 0, name: 'api', hostname: 'web-1', pid: 7, time: '2027-01-04T23:28:49.123Z' };
 const req = { id: '6f1c2b9e-3d4a-4c5b-8e7f-ab{n}', method: 'GET', url: '/orders/{n}', headers: { host: 'shop' } };
 const frames = Array.from({ length: 12 }, (_, depth) => `    at step${depth} (/app/orders.js:${depth}:7)`);
@@ -26,6 +25,21 @@ const templates = [
   JSON.stringify({ ...common, level: 50, req, err, msg: 'order failed' }),
   ...Array(399).fill(JSON.stringify({ ...common, level: 30, req, res: { statusCode: 200 }, msg: 'completed' })),
 ];
+
+/** lnav reads JSON only with a format file. */
+const lnavFormat = {
+  $schema: 'https://lnav.org/schemas/format-v1.schema.json',
+  api_log: {
+    json: true,
+    'timestamp-field': 'time',
+    'level-field': 'level',
+    level: { error: 50, info: 30 },
+    'body-field': 'msg',
+    'hide-extra': true,
+    value: { 'req/url': { kind: 'string' }, level: { kind: 'integer', hidden: true } },
+    'line-format': [{ field: '__timestamp__' }, ' ', { field: 'req/url' }, ' ', { field: 'msg' }],
+  },
+};
 
 /** `isShown` gets the screen after the key, and the one before it. */
 type Step = { readonly name: string | null; readonly chord: string; isShown(screen: string, before: string): boolean };
@@ -83,6 +97,9 @@ try {
     templates[index % templates.length].replaceAll('{n}', String(index).padStart(10, '0'));
   writeFileSync(path, `${Array.from({ length: lineCount }, toLine).join('\n')}\n`);
 
+  mkdirSync(join(folder, 'formats/api'), { recursive: true });
+  writeFileSync(join(folder, 'formats/api/format.json'), JSON.stringify(lnavFormat));
+
   for (const link of [{}, { link: linkBytes }]) {
     const suffix = 'link' in link ? `, ${linkBytes / 1_000} kB/s` : '';
     const terminal = openTerminal({ args: ['--project', project], ...link });
@@ -96,9 +113,9 @@ try {
     }
     if (values.lnav === undefined) continue;
 
-    const lnav = openTerminal({ command: values.lnav, args: [path], env: { HOME: folder }, ...link });
+    const lnav = openTerminal({ command: values.lnav, args: ['-I', folder, path], env: { HOME: folder }, ...link });
     try {
-      await lnav.waitFor(/L99.?9\d\d/, 120_000);
+      await lnav.waitFor(/0000099999 completed/, 120_000);
       await measureKeys(`lnav${suffix}`, lnav, lnavSteps);
     } finally {
       await lnav.close();
