@@ -83,10 +83,8 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
   /** Sorts the new lines into the buffer and passes them to the search. Returns whether the screen needs an update. */
   const settle = () => {
     const newSlots = buffer.settle();
-    if (newSlots.length > 0) {
-      const heads = newSlots.map(buffer.head);
-      for (const consumer of [finder, focused, muted]) consumer.test(heads);
-    }
+    const heads = newSlots.map(buffer.head);
+    if (heads.length > 0) for (const consumer of [finder, focused, muted]) consumer.test(heads);
     levels.noteNewLines(newSlots.length);
     const isNew = hasStatusChanged || buffer.version !== settledVersion;
     needsNotification = false;

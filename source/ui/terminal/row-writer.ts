@@ -25,6 +25,9 @@ const beginFrame = '\x1b[?2026h';
 const endFrame = '\x1b[?2026l';
 const eraseToEnd = '\x1b[K';
 const eraseBelow = '\x1b[J';
+/** ECH, of the VT220. It leaves the cursor in place, and is shorter than a long run of spaces. */
+const eraseCharacters = (count: number): string => `\x1b[${count}X`;
+const minErasedBlanks = 16;
 const moveTo = (row: number, column: number): string => `\x1b[${row + 1};${column + 1}H`;
 
 export function createRowWriter(stdout: NodeJS.WriteStream, onFrame: () => void): RowWriter {
@@ -139,8 +142,12 @@ function updateRow(row: number, before: SplitRow | undefined, after: SplitRow): 
     while ((oldRuns[oldIndex]?.start ?? start) < start) oldIndex++;
     const old = oldRuns[oldIndex];
     if (old?.start === start && old.text === text) continue;
-    update += start === cursor ? text : moveTo(row, start) + text;
-    cursor = end;
+    const word = text.trimEnd();
+    const blanks = text.length - word.length;
+    const isErased = blanks >= minErasedBlanks;
+    if (start !== cursor) update += moveTo(row, start);
+    update += isErased ? word + eraseCharacters(blanks) : text;
+    cursor = isErased ? end - blanks : end;
   }
   return update;
 }
