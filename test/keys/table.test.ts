@@ -83,7 +83,12 @@ test('filtering out the log bindings leaves no key that refers to logs', () => {
     [],
   );
   const logs = all.filter((binding) => !without.includes(binding));
-  expect(logs.filter(({ scope }) => scope !== 'log').map(({ chords }) => chords[0])).toEqual(['l', 'J', 'space', 'a']);
+  expect(logs.filter(({ scope }) => scope !== 'log' && scope !== 'entry').map(({ chords }) => chords[0])).toEqual([
+    'l',
+    'J',
+    'space',
+    'a',
+  ]);
 });
 
 test('no function key is bound, because Ink does not deliver them', () => {
