@@ -39,8 +39,9 @@ export const readTimedEntry = (lines: readonly TimedLine[]): LogEntry =>
 export const findHeadline = (lines: readonly TimedLine[]): string =>
   formatHeadline(readTimedEntry(lines)) || (lines[0]?.text ?? '');
 
-/** Returns what the entry says beyond its headline: its further lines, and then its fields. */
+/** Returns the entry's trace, which begins with its message unless a field holds it, and then its fields. */
 export function listStackLines(lines: readonly TimedLine[], redact: (text: string) => string): readonly string[] {
-  const { body, fields } = readTimedEntry(lines);
-  return [...body, ...fields.filter(({ isMinor }) => !isMinor).map(formatField)].map(redact);
+  const { message, body, fields } = readTimedEntry(lines);
+  const trace = lines.length > 1 && !body.includes(message) ? [message, ...body] : body;
+  return [...trace, ...fields.filter(({ isMinor }) => !isMinor).map(formatField)].map(redact);
 }

@@ -53,7 +53,7 @@ test("lines are merged by time, without escape sequences or any service's secret
   write('redis1', '\x1b]0;title\x07ready');
   write('backend', '{"msg":"hunter-three"}');
   expect(feed.read(null, 4, Infinity).lines.map(({ text }) => text)).toEqual(['Error: ***', '***', 'ready', '***']);
-  expect(feed.listErrors()[0]?.listStack()).toEqual(['  at *** (a.js:1:2)']);
+  expect(feed.listErrors()[0]?.listStack()).toEqual(['Error: ***', '  at *** (a.js:1:2)']);
   expect(feed.read(null, 4, view.snapshot.at - 5_000).lines).toMatchObject([{ text: 'dropped' }]);
 });
 
