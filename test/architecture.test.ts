@@ -21,6 +21,7 @@ const layers = [
   'evidence',
   'ledger',
   'journal',
+  'changes',
   'actions',
   'compose-watch',
   'application',
@@ -320,4 +321,37 @@ test('test/ has the folders of source/, and a few that support the tests', () =>
     'setup',
     'witness',
   ]);
+});
+
+test("only the steps of a plan, and faults, stop or remove a project's containers", () => {
+  const stopOrRemoval =
+    /(?:control|'control'\))\??(?:\.(?:stop|restart|kill)\b|\[)|\b(?:cli|compose|run)\(\[(?:verb|'(?:stop|kill|rm|down|restart)')|\bremover\.remove\(|removalArgs/;
+  const others = abovePlatform.filter((file) => !file.startsWith('changes/steps/') && stopOrRemoval.test(textOf(file)));
+  expect(others.sort()).toEqual([
+    // The step `take-down` calls this for the monitoring containers, which are another project.
+    'changes/included/take-down.ts',
+    // These two belong to the steps of a snapshot: its pause, and the journal's undo of a restore.
+    'changes/snapshots/halt.ts',
+    'changes/snapshots/revert.ts',
+    // It removes a helper container that a fault has left.
+    'journal/undo-dispatcher.ts',
+    // A system's own action, which declares its changes to the guard, and a task of the step `start`.
+    'systems/etcd/actions/rejoin.ts',
+    'systems/redis/start-order/returned-master.ts',
+  ]);
+});
+
+test('one file of changes/ knows the included stack, and no step, guard or runner reads its policy', () => {
+  const inChanges = files.filter((file) => /^(changes|actions\/changes|commands\/change)\//.test(file));
+  expect(inChanges.filter((file) => /\bisShipped\b|\btraitsOf\b/.test(textOf(file)))).toEqual([
+    'changes/included/policy.ts',
+  ]);
+  const running = inChanges.filter((file) => /^changes\/(steps\/|run|guard|ask-guard|propose)/.test(file));
+  expect(running.filter((file) => /\bpolicy(Of)?[.(]/.test(textOf(file)))).toEqual([]);
+});
+
+test('a planner reads nothing', () => {
+  const planners = files.filter((file) => file.startsWith('changes/plan/'));
+  expect(planners.filter((file) => /\b(?:async|await) [\w(]|from 'node:/.test(textOf(file)))).toEqual([]);
+  expect(planners).not.toEqual([]);
 });

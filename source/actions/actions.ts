@@ -3,6 +3,7 @@ import { ignoreError } from '../base/debug.ts';
 import { StackError, toProblem } from '../base/errors.ts';
 import type { EventCode, StackEvent } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
+import { OutputError } from '../changes/progress.ts';
 import { createStore } from '../monitor/store.ts';
 import { formatTargetNames } from '../systems/contract/actions/targets.ts';
 import type {
@@ -13,7 +14,6 @@ import type {
   ActionPreview,
   ActionProgress,
 } from '../systems/contract/actions/types.ts';
-import { OutputError } from './project/progress.ts';
 
 export type ActionControllerOptions = {
   /** Returns the built-in actions, once they have been loaded. */
@@ -193,7 +193,7 @@ type PreconditionHooks = Pick<ActionControllerOptions, 'findBlocker'> & {
 };
 
 /** Returns the action's context if the confirmed preview is still valid. @throws StackError `precondition` */
-export async function checkPreconditions(
+async function checkPreconditions(
   dependencies: ActionDependencies,
   action: Action,
   { targets, input, choice, preview }: StartOptions,
@@ -227,7 +227,7 @@ export async function checkPreconditions(
   return context;
 }
 
-const identifyPlan = ({ measurements: _, ...plan }: ActionPreview): string => JSON.stringify(plan);
+const identifyPlan = ({ measurements: _, ...plan }: ActionPreview): string => plan.identity ?? JSON.stringify(plan);
 
 const findChosenCommands = ({ preview, choice }: StartOptions): readonly string[] | undefined =>
   preview.choices.find(({ id }) => id === choice)?.commands;

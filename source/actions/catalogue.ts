@@ -1,11 +1,10 @@
 import type { SystemName } from '../base/topology.ts';
+import { loadSystemOperations, sortDependentsFirst } from '../changes/operable-systems.ts';
 import type { Action } from '../systems/contract/actions/types.ts';
-import { containerActions } from './container-actions.ts';
-import { removeAction } from './container-remove.ts';
+import { containerActions, removeAction } from './changes/containers.ts';
+import { projectActions, serviceActions } from './changes/project.ts';
+import { rollingRestartAction } from './changes/rolling-restart.ts';
 import { guardAction } from './guarded.ts';
-import { loadSystemOperations, sortDependentsFirst } from './operable-systems.ts';
-import { projectActions, serviceActions } from './project/actions.ts';
-import { rollingRestartAction } from './rolling-restart.ts';
 import { stackPauseActions } from './stack-pause.ts';
 
 const needingLifecycle = (action: Action): Action => ({ ...action, needs: 'lifecycle' });

@@ -1,12 +1,12 @@
 /** Builds the connection strings and the environment variables with which the user's own clients reach the stack. */
 import { StackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
+import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from '../changes/operable-systems.ts';
 import type { Report } from '../model/report.ts';
 import { ambiguousClusterMessage, narrowReportToCluster } from '../stack/clusters.ts';
 import type { ClientEnvironment, ConnectionStringInput } from '../systems/clients/connection-strings.ts';
 import type { ConnectionString, ConnectionStringSource } from '../systems/contract/actions/console-types.ts';
 import { addUsedDatabases } from './console-client.ts';
-import { loadSystemOperations, type SystemWithOperations, sortDependentsFirst } from './operable-systems.ts';
 
 /** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */
 export function buildConnectionStrings(

@@ -1,6 +1,7 @@
 /** Chooses the server and the database on which a database client opens. */
 import { StackError } from '../base/errors.ts';
 import { formatList, sanitizeLine } from '../base/format.ts';
+import { loadSystemOperations } from '../changes/operable-systems.ts';
 import { findLeaderOf, listClusterLeaders } from '../evidence/leaders.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { StackState } from '../model/view.ts';
@@ -10,7 +11,6 @@ import { listApplicationLinks } from '../systems/clients/application-database.ts
 import type { ConnectionStringInput } from '../systems/clients/connection-strings.ts';
 import type { ConsoleCommand } from '../systems/contract/actions/console.ts';
 import { detectPrograms, inferShell, type SessionDependencies } from './console-session.ts';
-import { loadSystemOperations } from './operable-systems.ts';
 
 const listSystems = (servers: readonly MemberAccess[]) => [...new Set(servers.map(({ member }) => member.system))];
 

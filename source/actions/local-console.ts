@@ -1,10 +1,10 @@
 import { StackError, toProblem } from '../base/errors.ts';
 import { createInteractiveRunner } from '../base/process/run.ts';
+import { loadSystemOperations } from '../changes/operable-systems.ts';
 import type { MemberAccess } from '../model/access.ts';
 import { readProgramVersion, withLocalClient } from '../systems/clients/local-client.ts';
 import type { ConsoleKind, FoundConsole } from '../systems/contract/actions/console-types.ts';
 import type { ActionTarget } from '../systems/contract/actions/types.ts';
-import { loadSystemOperations } from './operable-systems.ts';
 
 const connectionsHint = 'press o for connection strings to use with your own client, or run `paws-top env`';
 

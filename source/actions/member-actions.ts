@@ -2,22 +2,17 @@
  * Stops, starts and pauses members through the commands in the user's members file. It reuses the faults of drills:
  * Stop and Pause inject a fault and leave it in place, Start and Unpause undo it, and Restart does both.
  */
+
 import type { ProblemKind } from '../base/errors.ts';
 import { formatCommand } from '../base/redact/arguments.ts';
-import { storageKeyOf } from '../base/topology.ts';
 import type { StackState } from '../model/view.ts';
-import { type FaultCommands, prepareCommandFault, undoCommandFault } from '../platform/commands/command-fault.ts';
+import { type FaultCommands, undoCommandFault } from '../platform/commands/command-fault.ts';
 import { describeSharedCommand, resolveFaultCommands } from '../platform/commands/resolve.ts';
 import { createActionPreview } from '../systems/contract/actions/preview.ts';
 import { createTargetGoal, healthyTimeoutMs, waitUntilReady } from '../systems/contract/actions/ready.ts';
-import type { Action, ActionContext, ActionRunContext, ActionTarget } from '../systems/contract/actions/types.ts';
+import type { Action, ActionContext, ActionTarget } from '../systems/contract/actions/types.ts';
 import { toCommandTarget } from '../systems/contract/drills/command-targets.ts';
-import {
-  type ContainerOperation,
-  describeContainerChanges,
-  previewContainerOperation,
-  runContainerOperation,
-} from './container-operation.ts';
+import { toWork } from './changes/work.ts';
 import { guardAction } from './guarded.ts';
 
 type Kind = 'stop' | 'kill' | 'pause';
@@ -49,45 +44,7 @@ function requireAnswer(target: ActionTarget, state: StackState): string | null {
   return isSilent ? 'the member does not answer' : null;
 }
 
-/** A restart is journaled, so that the member is started even if paws-top is killed in between. */
-async function applyCommands(commands: FaultCommands, isTemporary: boolean, running: ActionRunContext): Promise<void> {
-  const { undo, inject } = await prepareCommandFault(commands);
-  if (!isTemporary) {
-    await inject(running.signal);
-    return;
-  }
-
-  const release = await running.dependencies.journalUndo(`restart of ${commands.name}`, undo);
-  // The member is started even if stopping it failed. If starting fails, the journal entry stays for `paws-top heal`.
-  let keepEntry = true;
-  try {
-    await inject(running.signal).finally(async () => {
-      for (const step of undo) await undoCommandFault(step);
-      keepEntry = false;
-    });
-  } finally {
-    await release({ keepEntry });
-  }
-}
-
-const outages = {
-  stop: { kind: 'stop', isTemporary: false, isGraceful: true, pastParticiple: 'stopped' },
-  restart: { kind: 'stop', isTemporary: true, isGraceful: true, pastParticiple: 'restarted' },
-  pause: { kind: 'pause', isTemporary: false, isGraceful: false, pastParticiple: 'paused' },
-} as const;
-
-function createDisruptiveAction(verb: keyof typeof outages, label: string, description: string): Action {
-  const { kind, ...outage } = outages[verb];
-  function toOperation(commands: FaultCommands): ContainerOperation {
-    const commandLines = [commands.preflight?.argv, commands.run, outage.isTemporary ? commands.undo : undefined];
-    return {
-      ...outage,
-      verb,
-      commands: () => commandLines.filter((argv) => argv !== undefined).map(formatCommand),
-      apply: (_, running) => applyCommands(commands, outage.isTemporary, running),
-    };
-  }
-
+function createDisruptiveAction(verb: 'stop' | 'restart' | 'pause', label: string, description: string): Action {
   return {
     ...base,
     id: `container.${verb}`,
@@ -95,22 +52,10 @@ function createDisruptiveAction(verb: keyof typeof outages, label: string, descr
     description,
     danger: 'disrupts',
     unavailable: requireAnswer,
-    changes: async ({ targets }, choice) =>
-      describeContainerChanges({ ...outage, verb }, [targets.map(storageKeyOf)], choice),
-    async preview(context) {
-      const commands = await resolveCommands(kind, context);
-      const preview = await previewContainerOperation(toOperation(commands), context);
-      const warnings = commands.warnings.map((text) => `Note: ${text}.`);
-      return {
-        ...preview,
-        effects: [...preview.effects, ...warnings],
-        losses: [...(preview.losses ?? []), ...warnings],
-      };
-    },
-    async run(running) {
-      const commands = await resolveCommands(kind, running);
-      return runContainerOperation(toOperation(commands), running);
-    },
+    ...toWork(async (context) => {
+      const byCommands = await resolveCommands(verb === 'pause' ? 'pause' : 'stop', context);
+      return { request: { kind: 'containers', verb, targets: context.targets, byCommands } };
+    }),
   };
 }
 

@@ -1,13 +1,13 @@
 import { StackError } from '../base/errors.ts';
 import { plural } from '../base/format.ts';
+import { loadSystemOperations } from '../changes/operable-systems.ts';
+import { waitForStackHealthy } from '../changes/wait/stack-healthy.ts';
 import type { ContainerRow } from '../model/report.ts';
 import type { StackState } from '../model/view.ts';
 import { requireCapability } from '../platform/platform.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { createActionPreview } from '../systems/contract/actions/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext } from '../systems/contract/actions/types.ts';
-import { loadSystemOperations } from './operable-systems.ts';
-import { waitForStackHealthy } from './stack-healthy.ts';
 
 /**
  * Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. The

@@ -11,7 +11,6 @@ import { startsStatefulServer } from '../systems/find/recognise.ts';
 import { runStackDiscovery } from '../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster, listClientConnections } from './cluster-connections.ts';
 import { createHealDependencies } from './stack/heal-dependencies.ts';
-import { stopIncludedStack } from './stack/stop-included.ts';
 
 export type ActionDependenciesOptions = {
   /** The value of `--host`; null to auto-detect the engine. */
@@ -25,6 +24,7 @@ export type ActionDependenciesOptions = {
   /** Leaves out containers that cannot be inspected instead of failing. Set by `--allow-data-loss`. */
   readonly omitsUninspected?: boolean;
   readonly selectComposeFile?: ActionDependencies['selectComposeFile'];
+  readonly assertMayChange: ActionDependencies['assertMayChange'];
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   /** Opens the monitor. It is stopped when the action dependencies are closed. */
@@ -55,7 +55,7 @@ export async function openActionDependencies(
     },
     containers,
     selectComposeFile: options.selectComposeFile,
-    stopIncludedStack: (name, signal) => stopIncludedStack(engine, name, signal),
+    assertMayChange: options.assertMayChange,
     stackState: () => monitor.latest(),
     refresh: () => monitor.refresh(),
     inspect: async () => monitor.inspect?.(),

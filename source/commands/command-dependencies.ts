@@ -1,4 +1,4 @@
-import type { ProgressOutput } from '../actions/project/progress.ts';
+import type { ProgressOutput } from '../changes/progress.ts';
 import type { StackScope } from '../drills/plan/scope.ts';
 import type { Monitor } from '../monitor/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';

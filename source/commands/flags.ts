@@ -142,7 +142,7 @@ export const conflictingFlagsError = (message: string): StackError =>
   new StackError('usage.conflicting-flags', message);
 
 /** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
-export function rejectIfReadOnly({ readOnly }: GlobalFlags): void {
+export function rejectIfReadOnly({ readOnly }: { readonly readOnly?: boolean | undefined }): void {
   if (readOnly) throw new StackError('usage.read-only', 'cannot use --read-only with a command that changes the stack');
 }
 

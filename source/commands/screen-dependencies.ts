@@ -217,6 +217,7 @@ function loadFileWatcherIfDeclared(options: ScreenDependenciesOptions): () => Sc
         const { openActionDependencies } = await import('./action-dependencies.ts');
         return openActionDependencies({
           ...buildStackOptions(options, project),
+          assertMayChange: async () => (await import('./target/screen-stack.ts')).permitPlan(options),
           composeFile: flags.composeFile ?? null,
         });
       },
@@ -329,6 +330,7 @@ async function createScreenActions(
       const { openActionDependencies } = await import('./action-dependencies.ts');
       return openActionDependencies({
         ...buildStackOptions(options, currentStack()),
+        assertMayChange: async () => (await import('./target/screen-stack.ts')).permitPlan(options),
         composeFile: flags.composeFile ?? null,
         selectComposeFile: flags.composeFile === undefined ? selectComposeFile : undefined,
       });
@@ -336,7 +338,7 @@ async function createScreenActions(
     async loadProfileActions(dependencies) {
       // A platform with its own deployer, such as Kubernetes, does not use Compose and so has no profiles.
       if (dependencies.platform.deployer !== undefined) return [];
-      const { profileActions } = await import('../actions/project/profile/actions.ts');
+      const { profileActions } = await import('../actions/changes/profiles.ts');
       const { project } = await dependencies.compose();
       return profileActions(project);
     },

@@ -1,5 +1,5 @@
-import type { ProgressOutput, ProgressReporter } from '../actions/project/progress.ts';
 import { StackError, shellExitCodes } from '../base/errors.ts';
+import type { ProgressOutput, ProgressReporter } from '../changes/progress.ts';
 
 /** Resolves with the result of `work`, or rejects with the signal's reason on abort. Pending work is abandoned. */
 export async function runUntilAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
@@ -21,8 +21,8 @@ type StackCommandRun = {
   readonly stderr: ProgressOutput;
   readonly signal?: AbortSignal | undefined;
   readonly progress: ProgressReporter;
-  /** After an interrupt, the command waits for the leadership mover to revert its temporary changes. */
-  readonly mover?: { settled(): Promise<void> };
+  /** After an interrupt, `settle` lets a change revert its temporary settings, and may say more than `interruptHint`. */
+  readonly stepped?: { settle(): Promise<string | null> };
   readonly interruptHint: string;
   /** The kinds of error that are printed and result in exit code 1. Other errors are rethrown. */
   readonly failureKinds?: readonly StackError['kind'][];
@@ -30,14 +30,13 @@ type StackCommandRun = {
 
 /** Runs `work` and returns its exit code. Returns 1 after printing a failure, or 130 if interrupted. Closes `progress`. */
 export async function runStackCommand(run: StackCommandRun, work: () => Promise<number>): Promise<number> {
-  const { stderr, signal, progress, mover, failureKinds = ['precondition', 'rejected', 'timeout'] } = run;
+  const { stderr, signal, progress, stepped, failureKinds = ['precondition', 'rejected', 'timeout'] } = run;
   try {
     return await runUntilAborted(signal, work);
   } catch (error) {
     progress.close('failed');
     if (signal?.aborted) {
-      await mover?.settled();
-      stderr.write(`interrupted; ${run.interruptHint}\n`);
+      stderr.write(`${(await stepped?.settle()) ?? `interrupted; ${run.interruptHint}`}\n`);
       return shellExitCodes.interrupted;
     }
     if (!(error instanceof StackError) || !failureKinds.includes(error.kind)) throw error;

@@ -1,17 +1,22 @@
 /** Brings in the edits that were made while nothing watched, as `up --build` would for the watched services. */
-import { makeImages } from '../actions/project/apply.ts';
-import { executeChanges } from '../actions/project/execute.ts';
-import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
-import { type PreparedChange, prepareChange } from '../actions/project/prepare.ts';
-import { OutputError } from '../actions/project/progress.ts';
+
 import { StackError } from '../base/errors.ts';
+import { assertUnblocked } from '../changes/blockers.ts';
+import type { PreparedChange } from '../changes/compose/prepare.ts';
+import { createActionProgress, OutputError, toRunProgress } from '../changes/progress.ts';
+import { proposeChange } from '../changes/propose.ts';
+import type { ServicesRequest } from '../changes/request.ts';
+import { runChange } from '../changes/run.ts';
+import { type ActionDependenciesOpener, type Session, withMembers } from '../changes/session.ts';
+import { makeImages } from '../changes/steps/compose-calls.ts';
 import { harmCodes } from '../guard/guard.ts';
 import type { ActivityLog } from './activity.ts';
 
 type CatchUpContext = {
   readonly activities: ActivityLog;
   readonly openDependencies: ActionDependenciesOpener;
-  readonly lock: () => Promise<() => Promise<void>>;
+  /** Runs a change under the stack's lock, which the watch must know to be its own. */
+  readonly withLock: (change: () => Promise<unknown>) => Promise<unknown>;
   /** Ends the build. A replacement that has begun goes on. */
   readonly signal: AbortSignal;
 };
@@ -23,20 +28,23 @@ type CatchUpContext = {
  * @throws StackError `precondition.busy`, the guard's refusal, or the signal's reason
  */
 export async function applyEarlierEdits(change: PreparedChange, context: CatchUpContext): Promise<void> {
-  const { activities, openDependencies, lock, signal } = context;
-  const { engine, launch, request } = change;
-  const services = request.services ?? [];
-  const progress = { note: () => {}, detail: () => {} };
+  const { activities, withLock, signal } = context;
+  const services = change.request.services ?? [];
+  const progress = toRunProgress(createActionProgress({ log: () => {}, signal }));
+  const session = openSession(change, context);
   let failedActivity: 'build-failed' | 'start-failed' = 'build-failed';
 
   try {
     activities.set(services, 'building');
+    assertUnblocked(change.plan);
     await makeImages(change, { ...progress, signal });
     failedActivity = 'start-failed';
-    const built = await prepareChange(engine, launch.project, { ...request, hasImages: true });
+    const options = { ...change.request, hasImages: true };
+    const request: ServicesRequest = { kind: 'services', services, options, awaits: 'nothing' };
+    const proposal = await proposeChange(session, request);
     signal.throwIfAborted();
 
-    const { changes } = built.plan;
+    const changes = proposal.observed.kind === 'services' ? proposal.observed.start.change.plan.changes : [];
     // The replacement of a stopped service is not started, so there is no start to wait for.
     const isReplaced = (name: string): boolean =>
       changes.some(({ service, kind, outcome }) => service === name && kind === 'replace' && outcome !== 'stopped');
@@ -44,7 +52,8 @@ export async function applyEarlierEdits(change: PreparedChange, context: CatchUp
     // The plan also repeats the jobs. They have nothing to do if the build has changed nothing.
     const onlyRepeatsJobs = changes.every(({ kind, outcome }) => kind === 'start' && outcome === 'completes');
     if (onlyRepeatsJobs) return;
-    await executeChanges([built], { progress, openDependencies, lock, isUnattended: true, wait: async () => {} });
+    const consent = { plan: proposal.plans[0], by: 'flag', accepts: () => false } as const;
+    await withLock(() => runChange(proposal, consent, { session, progress, signal: new AbortController().signal }));
   } catch (error) {
     if (!(error instanceof StackError) || error.code === 'precondition.busy' || signal.aborted) throw error;
     // The guard's refusal ends the watch. Otherwise Compose would make the refused replacement at the next save.
@@ -52,4 +61,22 @@ export async function applyEarlierEdits(change: PreparedChange, context: CatchUp
     const { summary, output } = error instanceof OutputError ? error : { summary: error.message, output: [] };
     activities.fail(services, { activity: failedActivity, error: summary, output });
   }
+}
+
+function openSession(
+  { engine, launch: { project }, request }: PreparedChange,
+  { openDependencies }: CatchUpContext,
+): Session {
+  const members = { project: project.name, openDependencies };
+  return {
+    ...members,
+    engine,
+    compose: async () => ({
+      project,
+      containers: await engine.platform.list(project.name),
+      files: request.files ?? 'labels',
+    }),
+    assertMayChange: () => withMembers(members, (dependencies) => dependencies.assertMayChange()),
+    connection: null,
+  };
 }

@@ -1,8 +1,9 @@
 /** The rest of `up --watch`, once the project is up: it watches in the foreground, and prints a line for each step. */
-import type { ProgressOutput } from '../actions/project/progress.ts';
+
 import { StackError, shellExitCodes } from '../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../base/format.ts';
 import { whenAborted } from '../base/wait.ts';
+import type { ProgressOutput } from '../changes/progress.ts';
 import { WatchSession, type WatchSessionOptions, type WatchState } from './session.ts';
 import { describeActivity, listFailureLines } from './text.ts';
 

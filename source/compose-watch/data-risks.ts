@@ -4,12 +4,13 @@
  * follows the watch rules of a service's dependencies. An override file cannot remove those: `develop` is part of a
  * container's hash, so Compose would replace the server (docker/compose, pkg/compose/hash.go).
  */
-import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
-import { predictStartup } from '../actions/project/next-container.ts';
-import type { PreparedChange } from '../actions/project/prepare.ts';
-import type { ServiceFacts } from '../actions/project/types.ts';
+
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { formatFullList } from '../base/format.ts';
+import { predictStartup } from '../changes/compose/next-container.ts';
+import type { PreparedChange } from '../changes/compose/prepare.ts';
+import type { ServiceFacts } from '../changes/compose/types.ts';
+import type { ActionDependenciesOpener } from '../changes/session.ts';
 import { describeFailedRead } from '../guard/failed-reads.ts';
 import { harmCodes } from '../guard/guard.ts';
 import { mayLoseDataLater } from '../guard/later-loss.ts';

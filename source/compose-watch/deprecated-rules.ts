@@ -4,12 +4,12 @@
  * service's extensions (compose-go, types/types.go), so this asks for the YAML.
  */
 
-import { createCall, splitByInput } from '../actions/project/calls.ts';
-import type { PreparedChange } from '../actions/project/prepare.ts';
-import { selectServices } from '../actions/project/select.ts';
-import type { ComposeCall, ServiceFacts } from '../actions/project/types.ts';
 import { StackError } from '../base/errors.ts';
 import { arrayOrEmpty, recordOrEmpty, stringOrEmpty, type UnknownRecord } from '../base/fields.ts';
+import { createCall, splitByInput } from '../changes/compose/calls.ts';
+import type { PreparedChange } from '../changes/compose/prepare.ts';
+import { selectServices } from '../changes/compose/select.ts';
+import type { ComposeCall, ServiceFacts } from '../changes/compose/types.ts';
 import { parseYamlMapping } from '../config/yaml.ts';
 import { type ComposeInput, createInputRunner } from '../platform/compose/project/config.ts';
 

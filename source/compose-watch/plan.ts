@@ -5,16 +5,18 @@
  * watch began (docker/compose, pkg/compose/watch.go and convergence.go). The guard therefore judges those files now,
  * and `data-risks.ts` leaves out the services for which that is not enough.
  */
-import { assertUnblocked } from '../actions/project/apply.ts';
-import { createCall } from '../actions/project/calls.ts';
-import { guardChange } from '../actions/project/guard.ts';
-import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
-import { type PreparedChange, prepareChange } from '../actions/project/prepare.ts';
-import { exists, selectServices } from '../actions/project/select.ts';
-import type { ProjectRequest, ServiceFacts } from '../actions/project/types.ts';
+
 import { StackError } from '../base/errors.ts';
 import { isOlderVersion } from '../base/fields.ts';
 import { formatFullList } from '../base/format.ts';
+import { askGuard } from '../changes/ask-guard.ts';
+import { assertUnblocked } from '../changes/blockers.ts';
+import { createCall } from '../changes/compose/calls.ts';
+import { type PreparedChange, prepareChange } from '../changes/compose/prepare.ts';
+import { describeToGuard } from '../changes/compose/risks.ts';
+import { exists, selectServices } from '../changes/compose/select.ts';
+import type { ProjectRequest, ServiceFacts } from '../changes/compose/types.ts';
+import type { ActionDependenciesOpener } from '../changes/session.ts';
 import { harmCodes } from '../guard/guard.ts';
 import type { ComposeInput, ProjectEngine } from '../platform/compose/project/config.ts';
 import type { FileTimes } from '../platform/compose/project/file-times.ts';
@@ -192,7 +194,8 @@ async function assertGuardAccepts(
   hint: string,
 ): Promise<readonly string[]> {
   assertUnblocked(change.plan);
-  const { dangers, warnings } = await guardChange(change, openDependencies);
+  const stack = { project: change.plan.project, engine: change.engine, connection: null, openDependencies };
+  const [{ dangers = [], warnings = [] } = {}] = await askGuard(stack, [[await describeToGuard(change)]]);
   if (dangers.length === 0) return warnings.map((warning) => `At a rebuild, ${warning}.`);
 
   const parts = dangers.map(({ text }) => text);

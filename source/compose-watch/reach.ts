@@ -5,7 +5,7 @@
  * Compose loads the named services and all that they depend on, but no dependents, and follows the rules of all of them.
  * A rebuild is an `up` of all that it has loaded. A restart includes the loaded services that have `restart: true`.
  */
-import type { ServiceFacts } from '../actions/project/types.ts';
+import type { ServiceFacts } from '../changes/compose/types.ts';
 import type { LaterChange } from '../guard/later-loss.ts';
 
 /**

@@ -6,13 +6,14 @@
  * have lost their synced files, and Compose's copy of the project is out of date. The watch then *begins anew*, with a
  * new plan and a new Compose process. In turn, the session holds the stack's lock while Compose replaces a container.
  */
-import { remember } from '../actions/project/apply.ts';
-import type { ActionDependenciesOpener } from '../actions/project/leadership-mover.ts';
+
 import { fallbackOnStackError, StackError } from '../base/errors.ts';
 import { formatFullList } from '../base/format.ts';
 import { findLockHolder } from '../base/process/lock.ts';
 import { pause, waitUntil, withTimeout } from '../base/wait.ts';
-import { lockFolderOf, lockStack } from '../journal/stack-lock.ts';
+import { remember } from '../changes/compose/remember.ts';
+import type { ActionDependenciesOpener } from '../changes/session.ts';
+import { lockFolderOf, lockStack, withStackLock } from '../journal/stack-lock.ts';
 import { openProjectEngine, type ProjectEngine } from '../platform/compose/project/config.ts';
 import { haveFilesChanged } from '../platform/compose/project/file-times.ts';
 import { readServiceContainers } from '../platform/compose/project/find.ts';
@@ -179,7 +180,11 @@ export class WatchSession {
   async #applyEarlierEdits(engine: ProjectEngine, { catchUp: change }: WatchPlan): Promise<void> {
     if (change === null) return;
     const { openDependencies } = this.#options;
-    const context = { activities: this.activities, openDependencies, lock: () => this.#lock() };
+    const withLock = async (work: () => Promise<unknown>): Promise<unknown> => {
+      const unlock = await this.#lock();
+      return withStackLock(this.#options.env, this.#options.project, work, this).finally(unlock);
+    };
+    const context = { activities: this.activities, openDependencies, withLock };
     await this.#runUntilYield((signal) => applyEarlierEdits(change, { ...context, signal }));
     // If services are being replaced, `#followReplacement` still needs the old IDs, and updates them afterwards.
     if (this.activities.listServices('replacing').length === 0)

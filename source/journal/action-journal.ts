@@ -71,7 +71,7 @@ async function listPendingChanges({ env, engine, journal, lockFolder }: Context)
   const messages = await Promise.all(pending.map(describePendingEntry));
   // A drill takes the lock before it writes its first entry, so a lock without an entry also blocks changes.
   if (isLockedByOther && !pending.some(isOfHolder))
-    messages.push(`process ${holder.pid} is running a drill: wait for it to finish`);
+    messages.push(`process ${holder.pid} is running a drill or changing the stack: wait for it to finish`);
   return [...messages, ...unreadable];
 }
 

@@ -1,5 +1,6 @@
 /** The lock that lets only one drill, action or command change a stack at a time. */
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { join } from 'node:path';
 import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
@@ -34,23 +35,21 @@ export async function lockForFaults({ env, project, containers }: LockedStack): 
 }
 
 /** Changes can nest, as with a switchover within `up`. They share the lock, and the last one releases it. */
-const heldLocks = new Map<string, { readonly lock: Promise<FileLock>; readonly user: object | null; depth: number }>();
+const heldLocks = new Map<string, { readonly lock: Promise<FileLock>; readonly user: object; depth: number }>();
+/** Who holds the lock for the code that runs within `withStackLock`. */
+const currentUser = new AsyncLocalStorage<object>();
 
 export const isHeldForChange = (lockFolder: string): boolean => heldLocks.has(lockFolder);
 
 /**
- * Locks the stack for a change. The lock is reentrant within this process. If the first caller passes a `user` (an
- * action passes its journal), only calls with the same `user` share the lock. If it passes none, as a CLI command does,
- * all later calls share it. @throws StackError `precondition` if the lock is held and cannot be shared
+ * Locks the stack for a change. The lock is shared with the calls that have the same `user`, such as an action's journal,
+ * and with all calls from within its holder's `withStackLock`. @throws StackError `precondition` if another has it
  */
-export async function lockStack(
-  env: NodeJS.ProcessEnv,
-  project: string,
-  user: object | null = null,
-): Promise<FileLock> {
+export async function lockStack(env: NodeJS.ProcessEnv, project: string, own: object = {}): Promise<FileLock> {
+  const user = currentUser.getStore() ?? own;
   const lockFolder = lockFolderOf(env, project);
   const held = heldLocks.get(lockFolder) ?? { lock: acquireLock(lockFolder), user, depth: 0 };
-  if (held.user !== null && held.user !== user) return acquireLock(lockFolder);
+  if (held.user !== user) return acquireLock(lockFolder);
 
   heldLocks.set(lockFolder, held);
   held.depth += 1;
@@ -68,10 +67,15 @@ export async function lockStack(
   };
 }
 
-/** Runs a command's change under the lock. @throws StackError `precondition` if another process holds it */
-export async function withStackLock<T>(env: NodeJS.ProcessEnv, project: string, change: () => Promise<T>): Promise<T> {
-  const lock = await lockStack(env, project);
-  return change().finally(() => lock.release());
+/** Runs a change under the lock. @throws StackError `precondition` if another holds it */
+export async function withStackLock<T>(
+  env: NodeJS.ProcessEnv,
+  project: string,
+  change: () => Promise<T>,
+  user: object = currentUser.getStore() ?? {},
+): Promise<T> {
+  const lock = await lockStack(env, project, user);
+  return currentUser.run(user, change).finally(() => lock.release());
 }
 
 async function acquireLock(lockFolder: string, containers?: readonly string[]): Promise<FileLock> {

@@ -120,17 +120,17 @@ export function listProjectNotes(snapshot: Snapshot): readonly Finding[] {
   const { containers, oneOffs = [] } = snapshot;
   const changed = listServices(containers.filter(({ differsFromFile, isOrphan }) => differsFromFile && !isOrphan));
   const orphans = listServices(containers.filter(({ isOrphan }) => isOrphan));
-  const removal = [
-    upCommandOf(snapshot).replace('paws-top up', 'paws-top down'),
-    ...orphans.map((name) => shell`--service ${name}`),
-  ];
+  const select = (names: readonly string[]): readonly string[] => names.map((name) => shell`--service ${name}`);
+  const removal = [upCommandOf(snapshot).replace('paws-top up', 'paws-top down'), ...select(orphans)];
   const notStarted = listServices(containers.filter(({ isNotStarted }) => isNotStarted));
+  // A plain `up` would also start the services that the user has left off.
+  const apply = [upCommandOf(snapshot), ...(notStarted.length > 0 ? select(changed) : [])];
   const oneOffNames = oneOffs.map(({ name }) => sanitizeLine(name));
   return [
     ...listFileNotes(snapshot),
     ...createNote(
       'containers.differs-from-file',
-      `changed in the Compose files, and not yet applied with \`${upCommandOf(snapshot)}\``,
+      `changed in the Compose files, and not yet applied with \`${apply.join(' ')}\``,
       changed,
     ),
     ...createNote(

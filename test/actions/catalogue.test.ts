@@ -89,10 +89,10 @@ test('each action has a unique id, a label of at most three words and a short de
   expect(wrong.map(({ id }) => id)).toEqual([]);
 });
 
-test('exactly the irreversible actions are marked as destructive', () => {
+test('exactly the actions that are always irreversible are marked as destructive', () => {
   const destroying = catalogue.filter(({ danger }) => danger === 'destroys').map(({ id }) => id);
   expect(destroying.toSorted()).toEqual([
-    ...['container.remove', 'etcd.rejoin', 'patroni.reinitialise', 'patroni.restore', 'postgres.restore', 'stack.down'],
+    ...['etcd.rejoin', 'patroni.reinitialise', 'patroni.restore', 'postgres.restore'],
   ]);
 });
 

@@ -5,7 +5,7 @@ import {
   buildConnectionStrings,
   createConnectionStringSource,
 } from '../../source/actions/connections.ts';
-import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import { loadSystemOperations } from '../../source/changes/operable-systems.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { ContainerDetails } from '../../source/platform/container.ts';
 import type { Endpoint } from '../../source/platform/platform.ts';

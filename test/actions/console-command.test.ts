@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { consoleExecArgs } from '../../source/actions/console-session.ts';
-import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
+import { loadSystemOperations } from '../../source/changes/operable-systems.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Endpoint } from '../../source/platform/platform.ts';
 import type { ConsoleCommand, ConsoleContext } from '../../source/systems/contract/actions/console.ts';

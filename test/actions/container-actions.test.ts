@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import { containerActions } from '../../source/actions/container-actions.ts';
-import { removeAction } from '../../source/actions/container-remove.ts';
-import { serviceActions } from '../../source/actions/project/actions.ts';
+import { containerActions, removeAction } from '../../source/actions/changes/containers.ts';
+import { serviceActions } from '../../source/actions/changes/project.ts';
 import type { ContainerControl } from '../../source/platform/platform.ts';
 import { cancelledMessage } from '../../source/systems/contract/actions/preview.ts';
 import type { Action } from '../../source/systems/contract/actions/types.ts';
@@ -73,7 +72,7 @@ test('an aborted restart reports which containers were restarted and which were 
   const { signal } = stop;
   const given = fake.runContext([serviceTarget('redis2'), serviceTarget('redis3')], { signal });
   await expect(findAction('container.restart').run(given)).rejects.toThrow(
-    errorWith('precondition.interrupted', /redis2 restarted.*redis3.* not /),
+    errorWith('precondition.interrupted', /done: restart redis2; not done: restart redis3/),
   );
   expect(fake.calls).toEqual(['restart paws-redis2-1']);
 });
@@ -133,7 +132,7 @@ test('a stop that is aborted during the switchover reports that the leader was n
   };
   const dependencies = { ...fake.dependencies, waitUntil };
   const given = fake.runContext([serviceTarget('patroni2')], { choice: 'handover', signal: stop.signal, dependencies });
-  await expect(findAction('container.stop').run(given)).rejects.toThrow('interrupted: patroni2 was not stopped');
+  await expect(findAction('container.stop').run(given)).rejects.toThrow('not done: stop patroni2');
   expect(fake.calls).toEqual([]);
 });
 

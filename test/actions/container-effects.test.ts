@@ -1,9 +1,13 @@
 import { expect, test } from 'vitest';
-import { containerActions } from '../../source/actions/container-actions.ts';
+import { containerActions } from '../../source/actions/changes/containers.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import type { ActionPreview } from '../../source/systems/contract/actions/types.ts';
 import { healthySnapshot, stopped, withChanges } from '../helpers/snapshots.ts';
+import { fullStack } from '../platform/containers.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-dependencies.ts';
+
+const mounts = [{ type: 'volume', name: 'data', destination: '/' }];
+const containers = fullStack().map((details) => ({ ...details, mounts }));
 
 /** Previews the container action `verb` (stop, pause, restart) on these services. */
 function previewOf(
@@ -13,7 +17,7 @@ function previewOf(
 ): Promise<ActionPreview> {
   const action = containerActions.find(({ id }) => id === `container.${verb}`);
   if (action === undefined) throw new Error(`no container.${verb}`);
-  const { dependencies } = fakeActionDependencies(snapshot);
+  const { dependencies } = fakeActionDependencies(snapshot, { containers });
   return action.preview({
     targets: names.map(serviceTarget),
     input: '',

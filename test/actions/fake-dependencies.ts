@@ -1,3 +1,7 @@
+import { randomUUID } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { StackError } from '../../source/base/errors.ts';
 import type { RunSubprocess } from '../../source/base/process/run.ts';
 import type { Reading } from '../../source/base/reading.ts';
@@ -35,6 +39,9 @@ function withFreshReadings(snapshot: Snapshot): Snapshot {
     sentinel: rows(snapshot.sentinel),
   } as Snapshot;
 }
+
+const stateHome = join(tmpdir(), `paws-top-actions-${process.pid}`);
+process.once('exit', () => rmSync(stateHome, { recursive: true, force: true }));
 
 const storage = (details: ContainerDetails) => describeEngineStorage(details, async () => false);
 const fakeFileAccess = { readFile: async () => '', listeningPorts: async () => [] };
@@ -74,6 +81,7 @@ export function fakeActionDependencies(
     list,
     storage,
     machine: {},
+    local: true,
     skew: async () => ({ ms: 0 }),
     pastEvents: async () => [],
   } as unknown as Platform;
@@ -91,7 +99,7 @@ export function fakeActionDependencies(
     // The developer's own state may know a project of this name.
     engine: {
       platform,
-      env: { XDG_STATE_HOME: '/nonexistent' },
+      env: { XDG_STATE_HOME: join(stateHome, randomUUID()) },
       run,
       cli,
       compose: findCompose,
@@ -100,7 +108,7 @@ export function fakeActionDependencies(
     env: {},
     project: 'paws',
     access: async () => access,
-    containers: async () => containers,
+    containers: list,
     stackState: () => world,
     refresh: async () => {},
     waitUntil: (fulfilled, { timeoutMs, what, signal }) =>
@@ -129,10 +137,11 @@ export function fakeActionDependencies(
       }),
     compose: async () => (project === null ? refuse() : { project, containers: await list(), files: 'given' }),
     cli,
+    assertMayChange: async () => {},
     pendingChanges: async () => [],
     undoLeftovers: async () => {},
-    journalUndo: async (what) => {
-      calls.push(`keep ${what}`);
+    journalUndo: async (what, undo) => {
+      if (undo.length > 0) calls.push(`keep ${what}`);
       return async () => {};
     },
   };

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { toDiagnosis } from '../../source/actions/project/diagnosis.ts';
-import { waitForHealthyServices } from '../../source/actions/project/up/wait.ts';
-import { waitForOkVerdict, waitForStackHealthy } from '../../source/actions/stack-healthy.ts';
 import { StackError } from '../../source/base/errors.ts';
+import { toDiagnosis } from '../../source/changes/wait/diagnosis.ts';
+import { waitForHealthyServices } from '../../source/changes/wait/services.ts';
+import { waitForOkVerdict, waitForStackHealthy } from '../../source/changes/wait/stack-healthy.ts';
 import { createProgressReporter } from '../../source/commands/stack/progress.ts';
 import { problemsOf } from '../../source/model/finding.ts';
 import type { StackState } from '../../source/model/view.ts';

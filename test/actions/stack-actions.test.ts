@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { projectActions } from '../../source/actions/changes/project.ts';
+import { rollingRestartAction } from '../../source/actions/changes/rolling-restart.ts';
 import { guardAction } from '../../source/actions/guarded.ts';
-import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
-import { projectActions } from '../../source/actions/project/actions.ts';
-import { rollingRestartAction } from '../../source/actions/rolling-restart.ts';
 import { stackPauseActions } from '../../source/actions/stack-pause.ts';
+import { loadSystemOperations } from '../../source/changes/operable-systems.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { cancelledMessage } from '../../source/systems/contract/actions/preview.ts';
 import type { Action, ActionTarget } from '../../source/systems/contract/actions/types.ts';
@@ -76,11 +76,6 @@ test('taking the stack down warns of data loss without a volume and defaults to 
   expect(table?.rows.map(({ service }) => service)).toEqual(['etcd1', 'etcd2']);
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'go+allow-data-loss']);
   expect(await down.run(fake.runContext([stack], { choice: 'leave' }))).toBe(cancelledMessage);
-
-  const own = { ...(await findAction('stack.down').preview(fake.runContext([stack]))), losses: ['TOKEN is lost.'] };
-  const lossy = guardAction({ ...findAction('stack.down'), preview: async () => own });
-  const { losses } = await lossy.preview(fake.runContext([stack]));
-  expect(losses?.slice(0, 2)).toEqual([effects[0], 'TOKEN is lost.']);
 });
 
 test('taking the stack down needs the lock of drills', async () => {

@@ -1,8 +1,6 @@
-import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
-import { orderContainers, startInOrder } from '../../source/actions/start-in-order.ts';
 import { StackError } from '../../source/base/errors.ts';
-import type { Danger } from '../../source/model/guard.ts';
+import { applyRequest } from '../changes/apply.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { containerWith } from '../platform/containers.ts';
 import { fakeActionDependencies } from './fake-dependencies.ts';
@@ -25,18 +23,17 @@ function setUp() {
   return { ...fake, dependencies: { ...fake.dependencies, platform } };
 }
 
-test('nothing starts if the order cannot be read when the action runs', async () => {
-  const { dependencies, calls, runContext } = setUp();
-  await expect(startInOrder(runContext([], { dependencies }), 'start', names)).rejects.toMatchObject({
-    code: 'precondition.action-refused',
-  });
+const targets = names.map((name) => ({ name, system: null, member: null, container: name }));
+const request = { kind: 'resume', targets, awaits: 'nothing' } as const;
+
+test('nothing starts if the order cannot be read', async () => {
+  const { dependencies, calls } = setUp();
+  await expect(applyRequest(dependencies, request)).rejects.toMatchObject({ code: 'precondition.volatile-data' });
   expect(calls).toEqual([]);
 });
 
 test('the members start together if the user has accepted that danger', async () => {
-  const { dependencies, calls, runContext } = setUp();
-  const { dangers } = await orderContainers(dependencies, names);
-  const isAccepted = (danger: Danger) => dangers.some((accepted) => isDeepStrictEqual(accepted, danger));
-  await startInOrder(runContext([], { dependencies, isAccepted }), 'start', names);
+  const { dependencies, calls } = setUp();
+  await applyRequest(dependencies, request, { accepts: () => true });
   expect(calls).toEqual(['start etcd1', 'start etcd2', 'start etcd3']);
 });

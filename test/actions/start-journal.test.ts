@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { openStartJournal } from '../../source/actions/start-journal.ts';
+import { openStartJournal } from '../../source/changes/start-journal.ts';
 import type { StackState } from '../../source/model/view.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import {

@@ -1,9 +1,9 @@
 /** An unchanged plan is never refused as changed, in whatever order the engine and Compose answer. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createProject, type OwnProject, server } from '../changes/compose/own-project.ts';
 import { openControllers } from '../commands/target/checkouts.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 import { runsLongScenarios } from '../setup/long-scenarios.ts';
-import { createProject, type OwnProject, server } from './project/own-project.ts';
 
 const rounds = runsLongScenarios() ? 20 : 2;
 const timeout = 1_200_000;

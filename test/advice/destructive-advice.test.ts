@@ -28,12 +28,12 @@ const destructive = new RegExp([...commands, ...instructions].map(({ source }) =
 
 /** What these files match is no advice: paws-top runs it itself, or describes what happens. */
 const notAdvice: Readonly<Record<string, readonly string[]>> = {
-  'actions/project/calls.ts': ['--renew-anon-volumes'],
-  'actions/project/remove-services.ts': ['docker rm'],
-  'actions/snapshots/copy.ts': ['rm -r'],
-  'actions/snapshots/memory.ts': ['rm -r'],
-  'actions/snapshots/mirror.ts': ['rm -r'],
-  'actions/snapshots/store.ts': ['rm -r'],
+  'changes/compose/calls.ts': ['--renew-anon-volumes'],
+  'changes/steps/remove.ts': ['docker rm'],
+  'changes/snapshots/copy.ts': ['rm -r'],
+  'changes/snapshots/memory.ts': ['rm -r'],
+  'changes/snapshots/mirror.ts': ['rm -r'],
+  'changes/snapshots/store.ts': ['rm -r'],
   'commands/stack/arguments.ts': ['--renew-anon-volumes'],
   'platform/docker/swarm/remove.ts': ['remove the volumes'],
   'platform/kubernetes/kubernetes.ts': ['DELETE the pod'],

@@ -16,12 +16,12 @@ import { hostileNames, paste } from '../helpers/pasted.ts';
 /** These values need no quotes. */
 const safeValues: Readonly<Record<string, readonly string[]>> = {
   // Our own text, numbers, and values that are already quoted or checked.
-  'actions/snapshots/before-start.ts': ["paths.map(quoteBytes).join(' ')"],
-  'actions/snapshots/copy.ts': ['stageOf(source)', 'fetched'],
-  'actions/snapshots/memory.ts': ['stageOf(memory)', 'folder'],
-  'actions/snapshots/mirror.ts': ['user', 'group', 'folder', "(mode & 0o7777).toString(8).padStart(5, '0')"],
-  'actions/snapshots/store.ts': ['newFolder', 'oldFolder', 'root', 'path'],
-  'actions/snapshots/tools.ts': ['spareImage'],
+  'changes/snapshots/before-start.ts': ["paths.map(quoteBytes).join(' ')"],
+  'changes/snapshots/copy.ts': ['stageOf(source)', 'fetched'],
+  'changes/snapshots/memory.ts': ['stageOf(memory)', 'folder'],
+  'changes/snapshots/mirror.ts': ['user', 'group', 'folder', "(mode & 0o7777).toString(8).padStart(5, '0')"],
+  'changes/snapshots/store.ts': ['newFolder', 'oldFolder', 'root', 'path'],
+  'changes/snapshots/tools.ts': ['spareImage'],
   'platform/commands/ssh-preset.ts': ['program'],
   'platform/docker/setup/setup-advice.ts': ['start', 'thenStart(start)', "thenStart('sudo rc-service docker start')"],
   'platform/kubernetes/faults/partition.ts': ['installedFile'],
@@ -38,7 +38,7 @@ const safeValues: Readonly<Record<string, readonly string[]>> = {
   'systems/redis/shards.ts': ['sanitizeLine(id)', 'id', 'findIp(entry.peer)', 'readOwnPort(entry.peer)'],
   'ui/connections/browser.ts': ['portNumber'],
   // Text that only mentions a command.
-  'actions/project/describe.ts': ['formatNames(synced)'],
+  'changes/compose/describe.ts': ['formatNames(synced)'],
   'commands/stack/up-observe.ts': ['address', 'metricsPort'],
   'platform/compose/project/advice.ts': ['alternative'],
   'platform/docker/swarm/nodes.ts': ['subcommand'],

@@ -1,5 +1,5 @@
 /** Derives a sequence of faults from a seed. */
-import { createRandom, type Random } from '../actions/project/differential/design.ts';
+import { createRandom, type Random } from '../changes/compose/differential/design.ts';
 import { type System, systems } from './members.ts';
 
 /** `morning-after` adds lost volumes, a lost network and Patroni's maintenance mode. */

@@ -1,7 +1,7 @@
 /** Compares `exec` and `psql -c` with `docker compose exec`, on pipes. `npm run bench -- exec [--sizes 5,60] [--rounds 15]` */
 import { parseArgs } from 'node:util';
 import { execa } from 'execa';
-import { createProject, server } from '../actions/project/own-project.ts';
+import { createProject, server } from '../changes/compose/own-project.ts';
 import { cli } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 import { quantile } from './quantile.ts';

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import Docker from 'dockerode';
 import { execa } from 'execa';
-import { createProject, server } from '../actions/project/own-project.ts';
-import { database, dockerfile } from '../actions/project/shop.ts';
+import { createProject, server } from '../changes/compose/own-project.ts';
+import { database, dockerfile } from '../changes/compose/shop.ts';
 import { openTerminal } from '../helpers/pty.ts';
 
 const rounds = 3;

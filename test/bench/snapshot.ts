@@ -6,8 +6,8 @@ import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { execa } from 'execa';
 import pg from 'pg';
-import { createProject, type OwnProject, server } from '../actions/project/own-project.ts';
-import { database, sql } from '../actions/project/shop.ts';
+import { createProject, type OwnProject, server } from '../changes/compose/own-project.ts';
+import { database, sql } from '../changes/compose/shop.ts';
 import { createOrdersSql } from './orders.ts';
 
 const { values } = parseArgs({ options: { megabytes: { type: 'string', default: '500' } } });

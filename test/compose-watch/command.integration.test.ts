@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { findWatchLockHolder } from '../../source/platform/compose/watch-lock.ts';
-import { createProject } from '../actions/project/own-project.ts';
-import { database, dockerfile, sql } from '../actions/project/shop.ts';
+import { createProject } from '../changes/compose/own-project.ts';
+import { database, dockerfile, sql } from '../changes/compose/shop.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 import { createWatchedProject } from './watched-project.ts';

@@ -1,6 +1,6 @@
 /** An application whose `src/` is synced, and whose `server.js` is built into its image. */
 
-import { createProject, server } from '../actions/project/own-project.ts';
+import { createProject, server } from '../changes/compose/own-project.ts';
 import { freePort } from '../helpers/programs.ts';
 
 export const serverCode = (version: string): string => `require('http')

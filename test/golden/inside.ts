@@ -6,11 +6,11 @@
 import { join } from 'node:path';
 import { createActionController } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
-import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
-import { profileActions } from '../../source/actions/project/profile/actions.ts';
+import { profileActions } from '../../source/actions/changes/profiles.ts';
+import { loadSystemOperations } from '../../source/changes/operable-systems.ts';
 import { formatDoctorOutput } from '../../source/commands/doctor/doctor.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
-import { formatProfilePlan } from '../../source/commands/stack/profile.ts';
+import { formatProfilePlan } from '../../source/commands/stack/profile-text.ts';
 import { doctorChecks } from '../../source/doctor/checks.ts';
 import { evaluateChecks } from '../../source/doctor/diagnose.ts';
 import { createDrillController } from '../../source/drills/controller.ts';
@@ -29,7 +29,7 @@ import type { Action, ActionTarget } from '../../source/systems/contract/actions
 import type { JournalEntry } from '../../source/systems/contract/drills/types.ts';
 import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-dependencies.ts';
 import { fakePatroni } from '../actions/fake-patroni.ts';
-import { planProfile } from '../actions/profile/plan-profile.ts';
+import { planProfile } from '../changes/profile/plan-profile.ts';
 import { healthyMachine, machineProblemCases } from '../doctor/machine-cases.ts';
 import { stackCases } from '../doctor/stack-cases.ts';
 import { parseComposeFile } from '../helpers/compose-file.ts';

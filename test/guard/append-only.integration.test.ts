@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { createProject, type OwnProject } from '../actions/project/own-project.ts';
+import { createProject, type OwnProject } from '../changes/compose/own-project.ts';
 import { withActions } from '../helpers/action-driver.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 

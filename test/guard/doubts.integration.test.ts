@@ -2,8 +2,8 @@
 import { chmodSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../source/model/report.ts';
-import { createProject, type OwnProject, server } from '../actions/project/own-project.ts';
-import { database, sql } from '../actions/project/shop.ts';
+import { createProject, type OwnProject, server } from '../changes/compose/own-project.ts';
+import { database, sql } from '../changes/compose/shop.ts';
 import { etcdCluster } from '../helpers/etcd-services.ts';
 import { openTerminal } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';

@@ -1,8 +1,8 @@
 /** What the built commands do with a PostgreSQL whose only copy is in an anonymous volume, while the engine fails. */
 
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { created, createProject, job, type OwnProject, replaced, server } from '../actions/project/own-project.ts';
-import { database } from '../actions/project/shop.ts';
+import { created, createProject, job, type OwnProject, replaced, server } from '../changes/compose/own-project.ts';
+import { database } from '../changes/compose/shop.ts';
 import { type FaultRule, startFaultyEngine } from '../helpers/faulty-engine.ts';
 
 let shop: OwnProject;

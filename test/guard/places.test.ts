@@ -3,11 +3,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
-import { assertNoDangers } from '../../source/actions/project/guard.ts';
-import { describeReplacement } from '../../source/actions/project/next-container.ts';
-import { checkPlannedStart } from '../../source/actions/project/planned-start.ts';
-import { findDataInUse } from '../../source/actions/project/shared-data.ts';
 import { StackError } from '../../source/base/errors.ts';
+import { describeReplacement } from '../../source/changes/compose/next-container.ts';
+import { checkPlannedStart } from '../../source/changes/compose/planned-start.ts';
+import { findDataInUse } from '../../source/changes/compose/shared-data.ts';
 import { describeRefusal, guardChanges } from '../../source/guard/guard.ts';
 import { readStackStorage, toMemberData } from '../../source/guard/storage.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
@@ -434,7 +433,6 @@ test('a refusal names the way out, and gives no general advice', async () => {
   const { dangers } = await ask({ ...withLog, reports: {} }, { disruption: 'restart' });
   const advice = /CONFIG SET appendonly yes(?!.*(volume|back the data up)).*--allow-data-loss/s;
   expect(dangers.map(describeRefusal).join()).toMatch(advice);
-  expect(() => assertNoDangers(dangers)).toThrow(advice);
 });
 
 test.each(['$([ -n "$PW" ] && echo "--requirepass $PW")', `"\${PW:+--requirepass $PW}"`])(

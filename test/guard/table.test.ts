@@ -177,7 +177,8 @@ describe('actions', async () => {
     );
     const fake = fakeActionDependencies(snapshot, { containers, composeFile });
     const storage = ({ container }: ContainerDetails) => storageOf(container.name, layout);
-    const dependencies = { ...fake.dependencies, platform: { ...fake.dependencies.platform, storage } };
+    const platform = { ...fake.dependencies.platform, storage };
+    const dependencies = { ...fake.dependencies, platform, engine: { ...fake.dependencies.engine, platform } };
 
     const refused: string[] = [];
     for (const target of targetsOf(action, snapshot)) {
@@ -237,28 +238,11 @@ describe('actions', async () => {
     expect(await refusedTargets('container.restart', full, layout)).toBe('');
   });
 
-  test('the table has every action that touches a container or its data', () => {
+  test("a system's own action that touches data declares that to the guard", () => {
+    // Every other change is a plan, whose steps the guard reads (../changes/hazards.integration.test.ts).
     const guarded = catalogue.filter(({ changes }) => changes !== undefined).map(({ id }) => id);
-    const withoutData = ['sentinel', 'haproxy', 'pgbouncer'].map((system) => `${system}.rolling-restart`);
-    const wiping = ['etcd.rejoin', 'patroni.reinitialise'];
-    // What these lose depends on their plan. project.integration.test.ts tries each of them on real data.
-    const planned = [
-      'container.up',
-      'container.rebuild',
-      'container.run-again',
-      'stack.up',
-      'stack.apply',
-      'stack.reset-variables',
-    ];
-    // Both are ordered by start-order.ts. append-only.integration.test.ts also tries the first.
-    const starting = ['container.start', 'container.unpause'];
-    // It touches no container, but empties unlogged tables.
-    const moving = 'patroni.switchover';
-    // Its plan asks the guard (actions/snapshots/whole.integration.test.ts).
-    const restoring = 'stack.snapshots';
-    expect(guarded.sort()).toEqual(
-      [moving, restoring, ...Object.keys(whenLost), ...planned, ...starting, ...withoutData, ...wiping].sort(),
-    );
+    // The last touches no container, but empties unlogged tables.
+    expect(guarded.sort()).toEqual(['etcd.rejoin', 'patroni.reinitialise', 'patroni.switchover']);
 
     // These replace or end what the user names, by their purpose.
     const destructive = catalogue.filter(({ danger, changes }) => danger === 'destroys' && changes === undefined);

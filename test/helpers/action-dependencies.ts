@@ -20,6 +20,7 @@ export async function withActionDependencies<T>(
     project,
     cluster: null,
     composeFile: null,
+    assertMayChange: async () => {},
     program: [process.execPath, cli],
     openDrillMonitor: async () => {
       const watch = startDrillMonitor(

@@ -43,7 +43,7 @@ export const parts: Readonly<Record<string, Part>> = {
   },
   services: {
     sources: ['stack/services/state.ts'],
-    tests: ['stack/services/lifecycle.test.ts', 'stack/services/state.test.ts', 'actions/jobs/kinds.test.ts'],
+    tests: ['stack/services/lifecycle.test.ts', 'stack/services/state.test.ts', 'changes/jobs/kinds.test.ts'],
   },
   drills: {
     sources: ['drills/judge/*.ts'],

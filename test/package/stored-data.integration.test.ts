@@ -3,7 +3,7 @@
 import { cpSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { readJobAnswers } from '../../source/actions/jobs/answers.ts';
+import { readJobAnswers } from '../../source/changes/jobs/answers.ts';
 import { readDrillHistory } from '../../source/drills/report/history.ts';
 import { readLastRun } from '../../source/guard/last-run.ts';
 import { openJournal } from '../../source/journal/journal.ts';

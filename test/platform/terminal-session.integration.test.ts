@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { superviseCommand } from '../../source/platform/terminal-session.ts';
-import { createProject, server } from '../actions/project/own-project.ts';
+import { createProject, server } from '../changes/compose/own-project.ts';
 import { openTerminal } from '../helpers/pty.ts';
 
 test('leaving a shell ends its jobs, except a Node.js that was started with nohup', async () => {

@@ -10,7 +10,7 @@ import { checkImageFreshness } from '../../source/platform/docker/deploy/images.
 import { ensureNettoolsImage } from '../../source/platform/docker/faults/nettools.ts';
 import { ensureEngine } from '../../source/platform/docker/setup/setup.ts';
 import type { EngineWithTools } from '../../source/platform/engine-cli.ts';
-import { removeSnapshots } from '../actions/project/own-project.ts';
+import { removeSnapshots } from '../changes/compose/own-project.ts';
 import { type AddressBlock, reserveAddresses, stackEnvironment, stateHome } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 

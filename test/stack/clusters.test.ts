@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildConnectionStrings } from '../../source/actions/connections.ts';
-import { loadSystemOperations } from '../../source/actions/operable-systems.ts';
+import { loadSystemOperations } from '../../source/changes/operable-systems.ts';
 import type { Snapshot } from '../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../source/stack/assess.ts';
 import { ambiguousClusterMessage, describeStackSize, narrowSnapshotToCluster } from '../../source/stack/clusters.ts';

@@ -2,7 +2,7 @@ import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
 import type { Report } from '../../source/model/report.ts';
-import { createProject, server } from '../actions/project/own-project.ts';
+import { createProject, server } from '../changes/compose/own-project.ts';
 import { reserveAddresses } from '../helpers/addresses.ts';
 
 const patience = { timeout: 90_000 };

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { moveLeadership } from '../../source/actions/project/profile/move-leadership.ts';
-import type { ProfilePlan } from '../../source/actions/project/profile/plan.ts';
+import { moveLeadership } from '../../source/changes/leaders/move-leadership.ts';
+import type { ProfilePlan } from '../../source/commands/stack/profile-text.ts';
 import type { StackState } from '../../source/model/view.ts';
 import type { ProfileChangeStep } from '../../source/systems/contract/actions/scale-down.ts';
 import type { ActionDependencies } from '../../source/systems/contract/actions/types.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { createProject } from '../actions/project/own-project.ts';
+import { createProject } from '../changes/compose/own-project.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 
 test('a later status knows that two masters have replicated, until a container is replaced', async () => {

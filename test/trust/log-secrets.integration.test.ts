@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { createProject, type OwnProject, server } from '../actions/project/own-project.ts';
+import { createProject, type OwnProject, server } from '../changes/compose/own-project.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 
 const mark = 'Marked9';

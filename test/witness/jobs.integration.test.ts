@@ -3,7 +3,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { connectPlatform } from '../../source/platform/connect.ts';
 import type { ConsoleUndo } from '../../source/platform/faults/undo-steps.ts';
 import { endTerminalSession, superviseCommand } from '../../source/platform/terminal-session.ts';
-import type { OwnProject } from '../actions/project/own-project.ts';
+import type { OwnProject } from '../changes/compose/own-project.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { selectRows } from '../setup/long-scenarios.ts';
 import { createServers, type Tools } from './servers.ts';

@@ -1,7 +1,7 @@
 /** The project that the witness watches. PostgreSQL and Redis are PID 1, and publish no port. */
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { createProject, type OwnProject } from '../actions/project/own-project.ts';
+import { createProject, type OwnProject } from '../changes/compose/own-project.ts';
 import { ensureDebianRoot } from '../helpers/programs.ts';
 
 /** Debian's official images have bash and Perl. Of Alpine's, PostgreSQL has bash, and Redis only BusyBox. */

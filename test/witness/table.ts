@@ -1,7 +1,7 @@
 /** Runs every command and action beside the witness. Each image has its own test file, so that they run in parallel. */
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import type { OwnProject } from '../actions/project/own-project.ts';
+import type { OwnProject } from '../changes/compose/own-project.ts';
 import { docker } from '../helpers/stack.ts';
 import { runsLongScenarios } from '../setup/long-scenarios.ts';
 import { commandRows } from './command-rows.ts';

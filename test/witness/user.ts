@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { OwnProject } from '../actions/project/own-project.ts';
+import type { OwnProject } from '../changes/compose/own-project.ts';
 import { type CliResult, runCli } from '../helpers/cli.ts';
 import { cli, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 import { type Witness, waitUntil } from './witness.ts';

@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { vi } from 'vitest';
-import type { OwnProject } from '../actions/project/own-project.ts';
+import type { OwnProject } from '../changes/compose/own-project.ts';
 import { password } from './servers.ts';
 
 const docker = new Docker();

@@ -24,7 +24,7 @@ export const containersCodes = {
   'containers.differs-from-file': {
     levels: ['ok'],
     meaning: "The Compose files have changed since a service's container was created.",
-    fix: "Apply them with `paws-top up .` in the project's folder. Remove a deleted service with `paws-top down . --service NAME`.",
+    fix: "Apply them with `paws-top up . --service NAME` in the project's folder. Remove a deleted service with `paws-top down . --service NAME`.",
   },
   'containers.job-outdated': {
     levels: ['ok'],

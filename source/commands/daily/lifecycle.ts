@@ -1,21 +1,28 @@
-/** `start`, `stop` and `restart`: selects the containers as Compose does, and hands them to the screen's actions. */
-import { containerActions } from '../../actions/container-actions.ts';
-import { projectActions, serviceActions, startDependenciesAction } from '../../actions/project/actions.ts';
+/** `start`, `stop` and `restart`: selects the containers as Compose does, and builds the request that their keys do. */
 import { fallbackOnStackError, StackError, shellExitCodes } from '../../base/errors.ts';
-import { displayName } from '../../base/replicas.ts';
+import type { ContainersRequest, Request } from '../../changes/request.ts';
+import { toSession } from '../../changes/session.ts';
+import { requestStartOfAll, toTarget } from '../../changes/start-all.ts';
+import { listCommands } from '../../changes/steps/kinds.ts';
+import { summariseResult } from '../../changes/summary.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
+import type { StackState } from '../../model/view.ts';
 import type { ComposeService } from '../../platform/compose/compose-file.ts';
-import type { Action, ActionTarget } from '../../systems/contract/actions/types.ts';
+import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
+import { confirm, propose } from '../change/confirm.ts';
+import { runAsOneStep } from '../change/run.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { createProgressReporter } from '../stack/progress.ts';
 import { openProjectDependencies } from '../stack/with-project.ts';
 import { runUntilAborted } from '../until-aborted.ts';
-import { type ActionSession, planAction } from './confirm-action.ts';
 import type { LifecycleFlags, RestartFlags } from './declaration.ts';
 import { selectByName } from './open-stack.ts';
 
 type Context = CommandDependencies<LifecycleFlags>;
-type Session = ActionSession & {
+type Open = Context & { readonly dependencies: ActionDependencies; readonly signal: AbortSignal };
+type Stack = Open & {
+  readonly state: StackState;
   /** The containers that the arguments name, or else all. */
   readonly rows: readonly ContainerRow[];
   readonly allRows: readonly ContainerRow[];
@@ -23,28 +30,13 @@ type Session = ActionSession & {
   readonly services: readonly ComposeService[];
 };
 
-function findAction(id: string): Action {
-  const action = [...containerActions, ...serviceActions, ...projectActions].find((candidate) => candidate.id === id);
-  if (action === undefined) throw new StackError('internal', `unknown action "${id}"`);
-  return action;
-}
-
-/** The screen offers an action only on some rows. But a paused container can stop, and a running one has dependencies. */
-const inAnyState = (id: string): Action => ({ ...findAction(id), unavailable: () => null });
-
-const toTarget = (row: ContainerRow): ActionTarget => ({
-  name: displayName(row),
-  system: null,
-  member: null,
-  container: row.name,
-});
 const isRunning = ({ state }: ContainerRow): boolean => state === 'running' || state === 'restarting';
 const isStopped = (row: ContainerRow): boolean => !isRunning(row) && row.state !== 'paused';
 
 /** With `needsContainers`, a named service must have one, as in Compose's `start`. */
-async function withSession(
+async function withStack(
   context: Context,
-  use: (session: Session) => Promise<void>,
+  use: (stack: Stack) => Promise<void>,
   needsContainers = false,
 ): Promise<number> {
   const { flags, args, stderr } = context;
@@ -67,7 +59,7 @@ async function withSession(
         ? allRows.filter(({ service }) => service === name)
         : selectByName(allRows, name);
     const rows = args.length === 0 ? allRows : [...new Set(args.flatMap(select))];
-    await use({ ...context, dependencies, signal, rows, allRows, services });
+    await use({ ...context, dependencies, signal, state, rows, allRows, services });
     return 0;
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -78,97 +70,84 @@ async function withSession(
   }
 }
 
-async function perform(session: ActionSession, action: Action, targets: readonly ActionTarget[]): Promise<boolean> {
-  const planned = targets.length === 0 ? null : await planAction(session, action, targets);
-  await planned?.confirm();
-  await planned?.run();
-  return planned !== null;
+/** Returns whether there was anything to do. @throws StackError */
+async function perform(open: Open, verb: string, request: Request | undefined): Promise<boolean> {
+  if (request === undefined) return false;
+  const { flags, env, color, stderr, signal } = open;
+  const progress = createProgressReporter({ output: stderr, env, color });
+  const command = {
+    session: toSession(open.dependencies),
+    flags,
+    stdout: open.stdout.stream,
+    stderr,
+    progress,
+    signal,
+  };
+  const proposal = await runUntilAborted(signal, () => propose(command, request));
+  const [plan] = proposal.plans;
+  if (plan.blockers.length + plan.judgement.dangers.length + listCommands(plan.steps).length === 0) return false;
+
+  const consent = await confirm(command, plan);
+  if (flags.dryRun) return true;
+  progress.done(summariseResult(request, plan, await runAsOneStep(command, verb, proposal, consent)));
+  progress.close('done');
+  return true;
 }
 
-/** Sorts the rows so that each follows the services that it depends on. */
-function sortByDependencies({ services }: Session, rows: readonly ContainerRow[]): readonly ContainerRow[] {
-  const seen = new Set<string | null>();
-  function visit(name: string | null): readonly ContainerRow[] {
-    if (seen.has(name)) return [];
-    seen.add(name);
-    const dependencies = services.find((service) => service.name === name)?.dependsOn ?? [];
-    return [...dependencies.flatMap(({ service }) => visit(service)), ...rows.filter((row) => row.service === name)];
-  }
-  return rows.flatMap(({ service }) => visit(service));
-}
+const requestServices = (services: readonly string[], repeatsJobs: boolean) =>
+  ({
+    kind: 'services',
+    services,
+    options: { starts: 'all', replaces: 'none', repeatsJobs },
+    awaits: 'started',
+  }) as const;
 
-/** Starts these containers and what they depend on, or without arguments the stack. Returns whether there was work. */
-async function start(session: Session, rows: readonly ContainerRow[]): Promise<boolean> {
-  const { args, allRows, services, dependencies } = session;
+/** Asks to start these containers and what they depend on, or without arguments the stack. */
+async function requestStart(stack: Stack, rows: readonly ContainerRow[]): Promise<ContainersRequest['startsFirst']> {
+  const { args, allRows, services, dependencies, state } = stack;
   if (allRows.length === 0)
     throw new StackError('precondition.no-container', 'the stack has no containers; `paws-top up` creates them');
+  if (args.length === 0) {
+    const request = allRows.every(isRunning) ? undefined : await requestStartOfAll(dependencies, state);
+    return request?.kind === 'profile' ? undefined : request;
+  }
 
-  const stack = { name: dependencies.project, system: null, member: null, container: null };
-  if (args.length === 0) return perform(session, findAction('stack.up'), allRows.every(isRunning) ? [] : [stack]);
-
-  const paused = rows.filter(({ state }) => state === 'paused');
-  const hasUnpaused = await perform(session, findAction('container.unpause'), paused.map(toTarget));
-  const hasStarted = rows.every((row) => services.some(({ name }) => name === row.service))
-    ? await perform(session, inAnyState('container.up'), rows.map(toTarget))
-    : await perform(session, findAction('container.start'), rows.filter(isStopped).map(toTarget));
-  return hasUnpaused || hasStarted;
+  const names = [...new Set(rows.map(({ service }) => service ?? ''))];
+  if (names.length > 0 && names.every((name) => services.some((service) => service.name === name)))
+    return requestServices(names, true);
+  const targets = rows.filter((row) => !isRunning(row)).map(toTarget);
+  return targets.length === 0 ? undefined : { kind: 'resume', targets, awaits: 'targets' };
 }
 
-async function startSelected(session: Session): Promise<void> {
-  if (!(await start(session, session.rows))) session.stderr.write('nothing to start\n');
+async function startSelected(stack: Stack): Promise<void> {
+  if (!(await perform(stack, 'start', await requestStart(stack, stack.rows)))) stack.stderr.write('nothing to start\n');
 }
 
-export const startCommand = (context: Context): Promise<number> => withSession(context, startSelected, true);
+export const startCommand = (context: Context): Promise<number> => withStack(context, startSelected, true);
 
 export const stopCommand = (context: Context): Promise<number> =>
-  withSession(context, async (session) => {
-    const rows = sortByDependencies(
-      session,
-      session.rows.filter((row) => !isStopped(row)),
-    ).toReversed();
-    // Applications stop before the servers that they use, even without `depends_on`.
-    const ordered = rows.toSorted((a, b) => Number(a.role !== null) - Number(b.role !== null));
-    if (!(await perform(session, inAnyState('container.stop'), ordered.map(toTarget))))
-      context.stderr.write('nothing to stop\n');
+  withStack(context, async (stack) => {
+    const targets = stack.rows.filter((row) => !isStopped(row)).map(toTarget);
+    if (targets.length === 0) context.stderr.write('nothing to stop\n');
+    else await perform(stack, 'stop', { kind: 'containers', verb: 'stop', targets });
   });
 
-/** Adds the running containers of the services whose `depends_on` has `restart: true`. */
-function withDependents(session: Session, rows: readonly ContainerRow[]): readonly ContainerRow[] {
-  const follows = ({ service }: ContainerRow): boolean =>
-    session.services
-      .find(({ name }) => name === service)
-      ?.dependsOn.some(
-        (dependency) => dependency.restarts && rows.some((row) => row.service === dependency.service),
-      ) === true;
-  const added = session.allRows.filter((row) => isRunning(row) && !rows.includes(row) && follows(row));
-  return added.length === 0 ? rows : withDependents(session, [...rows, ...added]);
+async function restartSelected(stack: Stack, followsDependents: boolean): Promise<void> {
+  const { rows } = stack;
+  const targets = rows.filter((row) => !isStopped(row)).map(toTarget);
+  const startsFirst = await requestStart(
+    stack,
+    rows.filter((row) => !isRunning(row)),
+  );
+  if (targets.length === 0) await perform(stack, 'start', startsFirst);
+  else
+    await perform(stack, 'restart', { kind: 'containers', verb: 'restart', targets, startsFirst, followsDependents });
 }
 
 export const restartCommand = (context: CommandDependencies<RestartFlags>): Promise<number> =>
-  withSession(
-    context,
-    async (session) => {
-      const rows = context.flags.deps ? withDependents(session, session.rows) : session.rows;
-      const targets = sortByDependencies(
-        session,
-        rows.filter((row) => !isStopped(row)),
-      ).map(toTarget);
-      const plan = () => (targets.length === 0 ? null : planAction(session, findAction('container.restart'), targets));
-      const confirmed = await plan();
-      await confirmed?.confirm();
-      // The stopped services start first, because the others may need them. That changes what a restart has to expect.
-      const hasStarted = await start(
-        session,
-        rows.filter((row) => !isRunning(row)),
-      );
-      const current = hasStarted ? await plan() : confirmed;
-      if (current?.choiceId !== confirmed?.choiceId) await current?.confirm();
-      await current?.run();
-    },
-    true,
-  );
+  withStack(context, (stack) => restartSelected(stack, context.flags.deps), true);
 
-/** Starts what a one-off container depends on. @throws StackError */
+/** Starts what a one-off container depends on. A finished job runs again only as in any start. @throws StackError */
 export async function startDependencies(
   context: Context,
   services: readonly string[],
@@ -176,6 +155,5 @@ export async function startDependencies(
 ): Promise<void> {
   const quiet = { ...context, stderr: { write: () => {} } }; // The project has been announced.
   const { dependencies, close } = await runUntilAborted(signal, () => openProjectDependencies(quiet));
-  const targets = services.map((name) => ({ name, system: null, member: null, container: '' }));
-  await perform({ ...context, dependencies, signal }, startDependenciesAction, targets).finally(close);
+  await perform({ ...context, dependencies, signal }, 'start', requestServices(services, false)).finally(close);
 }

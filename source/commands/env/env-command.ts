@@ -1,7 +1,7 @@
 import { buildClientEnvironment } from '../../actions/connections.ts';
 import { addUsedDatabases } from '../../actions/console-client.ts';
-import { loadSystemOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
+import { loadSystemOperations } from '../../changes/operable-systems.ts';
 import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';

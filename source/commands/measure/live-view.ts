@@ -1,6 +1,6 @@
-import type { ProgressOutput } from '../../actions/project/progress.ts';
 import type { AppProbe } from '../../application/probe.ts';
 import { clip } from '../../base/format.ts';
+import type { ProgressOutput } from '../../changes/progress.ts';
 import type { MeasuredClient } from '../../drills/measure/client.ts';
 import { connectionFateTexts, laneNames } from '../../drills/report/client-view.ts';
 import { formatLaneBand } from '../../drills/report/print/terminal-chart.ts';

@@ -1,8 +1,8 @@
-import { formatStepDuration } from '../../actions/project/progress.ts';
 import { StackError } from '../../base/errors.ts';
 import { clip, formatBytes } from '../../base/format.ts';
 import { keepHeapSmall } from '../../base/low-memory.ts';
 import { whenAborted } from '../../base/wait.ts';
+import { formatStepDuration } from '../../changes/progress.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { validateNewRecordingName } from '../recording-path.ts';

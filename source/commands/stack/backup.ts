@@ -1,7 +1,7 @@
-import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { checkOutputPath, resolveUserPath } from '../../base/atomic-file.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { formatBytes } from '../../base/format.ts';
+import { loadDumpOperations } from '../../changes/operable-systems.ts';
 import { backupScopeNote } from '../../systems/contract/actions/operations.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { askToConfirm, hasTerminal } from '../consent.ts';

@@ -1,5 +1,5 @@
 import { declareCommand, type FlagValues, list, oneOf, text, toggle } from '../declare.ts';
-import { allowDataLoss, dryRun, json, mutatingExitCodes, yes, yesRemote } from '../flags.ts';
+import { allowDataLoss, allowSplitBrain, dryRun, json, mutatingExitCodes, yes, yesRemote } from '../flags.ts';
 
 const pullPolicies = ['always', 'missing', 'never'] as const;
 const service = list('NAME', 'change only this service (repeatable)', { completion: 'service' });
@@ -27,6 +27,7 @@ const upFlags = {
   swarm,
   observe: toggle('also start Prometheus, exporters, alerting rules and Grafana'),
   allowDataLoss,
+  allowSplitBrain,
 };
 export type UpFlags = FlagValues<typeof upFlags>;
 
@@ -39,7 +40,7 @@ export const up = declareCommand({
   details:
     'It asks before it replaces a container or repeats a manual job. With --project paws, or outside any project, it starts the included stack, whose PROFILE is minimal, backend, full (the default) or proxy.',
   exitCodes: mutatingExitCodes,
-  examples: ['paws-top up --build --service web', 'paws-top up minimal --project paws'],
+  examples: ['paws-top up --build --service web'],
 });
 
 const downFlags = {

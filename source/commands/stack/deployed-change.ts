@@ -1,10 +1,16 @@
 /** The plan, the consent and the lock of `up` and `down` on Swarm and Kubernetes, which have no dry run to ask. */
+
 import { plural } from '../../base/format.ts';
+import { askGuard } from '../../changes/ask-guard.ts';
+import { assertAccepted } from '../../changes/guard.ts';
+import type { ProgressReporter } from '../../changes/progress.ts';
+import { describeRemoval as describeToGuard } from '../../guard/removal.ts';
 import { withStackLock } from '../../journal/stack-lock.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
 import { findRemoteName, type Platform } from '../../platform/platform.ts';
+import { printPlan } from '../change/print-plan.ts';
 import { requireConsent } from '../consent.ts';
 import type { StackCommandOptions } from './options.ts';
-import { printPlan } from './print-plan.ts';
 
 type Change = {
   readonly platform: Platform;
@@ -32,4 +38,17 @@ export async function confirmAndApply(
     await requireConsent(options, { remote: findRemoteName(platform), signal: options.signal });
   }
   await withStackLock(options.env, project, apply);
+}
+
+/** Prints the guard's answer. @throws StackError `precondition` if data would be lost, and that is not allowed */
+export async function assertRemovalIsSafe(
+  { allowDataLoss, openDependencies, progress }: StackCommandOptions & { readonly progress: ProgressReporter },
+  { platform, project }: Omit<Change, 'effects'>,
+  containers: readonly ContainerDetails[],
+): Promise<void> {
+  const stack = { project, engine: { platform }, connection: null, openDependencies };
+  for (const answer of await askGuard(stack, [[describeToGuard(containers)]])) {
+    assertAccepted(answer, () => allowDataLoss === true, 'nothing was removed:');
+    for (const text of [...answer.dangers.map((danger) => danger.text), ...answer.warnings]) progress.note(text);
+  }
 }

@@ -1,32 +1,24 @@
-import { createOutdatedError } from '../../actions/project/execute.ts';
-import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
-import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import type { ProgressOutput, ProgressReporter } from '../../actions/project/progress.ts';
-import {
-  formatCommands,
-  isSameTakeDown,
-  planTakeDown,
-  type TakeDownPlan,
-  takeDown,
-} from '../../actions/project/take-down.ts';
-import { hasStore } from '../../actions/snapshots/store.ts';
+import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
+import type { ProgressReporter } from '../../changes/progress.ts';
+import type { Session } from '../../changes/session.ts';
+import { hasStore } from '../../changes/snapshots/store.ts';
 import { withStackLock } from '../../journal/stack-lock.ts';
-import type { Danger } from '../../model/guard.ts';
 import { openProjectEngine } from '../../platform/compose/project/config.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import { findRemoteName, type Platform } from '../../platform/platform.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { selectStack } from '../../systems/find/select-stack.ts';
-import { hasTerminal, isConfirmedByFlag, requireConsent, requireDataLossFlag } from '../consent.ts';
+import { confirm, propose } from '../change/confirm.ts';
+import { createPermit } from '../change/permit.ts';
+import { createSteppedRun, type SteppedRun } from '../change/run.ts';
+import { shareMembers } from '../change/share-members.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { stopMetricsProcess } from '../metrics/metrics-process.ts';
 import { announceProject } from '../target/announce.ts';
 import { listForSelection } from '../target/select.ts';
 import { runStackCommand } from '../until-aborted.ts';
-import { offerSnapshot } from './offer-snapshot.ts';
 import type { StackCommandOptions } from './options.ts';
-import { printPlan } from './print-plan.ts';
 import { createProgressReporter } from './progress.ts';
 
 export type DownOptions = StackCommandOptions & { readonly volumes: boolean };
@@ -41,97 +33,73 @@ export async function down(options: DownOptions): Promise<number> {
     throw conflictingFlagsError('cannot use --volumes with --service, because services may share a volume');
 
   const progress = createProgressReporter({ output: stderr, env, color: options.color });
-  const mover = createLeadershipMover({ ...options, progress });
+  const stepped = createSteppedRun(progress);
+  const members = shareMembers(options.openDependencies);
   let platform: Platform | null = null;
   const interruptHint = 'run the command again to continue';
-  return runStackCommand({ stderr, signal, progress, mover, interruptHint, failureKinds: ['rejected'] }, async () => {
+  return runStackCommand({ stderr, signal, progress, stepped, interruptHint, failureKinds: ['rejected'] }, async () => {
     const connect = options.connect ?? connectPlatform;
     platform = await connect(options);
-    await remove({ ...options, mover, progress }, platform);
+    await remove({ ...options, stepped, progress, openDependencies: members.open }, platform);
     return 0;
-  }).finally(() => platform?.close());
+  }).finally(() => {
+    platform?.close();
+    return members.close();
+  });
 }
 
-type Context = DownOptions & { readonly mover: LeadershipMover; readonly progress: ProgressReporter };
+type Context = DownOptions & { readonly stepped: SteppedRun; readonly progress: ProgressReporter };
 
-/** Plans the removal, has it checked by the guard and confirmed by the user, and applies it. */
 async function remove(context: Context, platform: Platform): Promise<void> {
-  const { env, stderr, progress, volumes } = context;
-  const engine = openProjectEngine(platform, { ...context, mayFetch: true, startsServer: startsStatefulServer });
-  const { name, folder } = await selectStack(await listForSelection(platform), {
-    ...context,
-    purpose: volumes ? 'delete' : 'change',
-  });
+  const {
+    env,
+    stderr,
+    progress,
+    volumes,
+    services,
+    composeFile,
+    allowDataLoss,
+    signal = new AbortController().signal,
+  } = context;
+  const select = async () =>
+    selectStack(await listForSelection(platform), { ...context, purpose: volumes ? 'delete' : 'change' });
+  const { name, folder } = await select();
   announceProject(stderr, name);
 
-  const makePlan = () => planTakeDown(engine, { ...context, project: name, folder });
-  const plan = await makePlan();
-  const removal = {
-    platform,
+  const session: Session = {
     project: name,
-    omitsUninspected: context.allowDataLoss === true,
-    isTakeDown: !plan.isPartial,
-    select: () => plan.containers,
+    engine: openProjectEngine(platform, { ...context, mayFetch: true, startsServer: startsStatefulServer }),
+    assertMayChange: createPermit(context, name, async () => (await select()).name),
+    connection: null,
+    openDependencies: context.openDependencies,
+    omitsUninspected: allowDataLoss,
+    compose: startsNothing,
   };
-
-  if (plan.isPartial && plan.ownsLabel)
-    throw conflictingFlagsError('--service is for your own project; for the included stack, switch the profile');
-
-  const changesAnything = plan.effects.length > 0;
-  if (context.dryRun) printTakeDown(context.stdout, plan);
-  else if (changesAnything) printTakeDown(stderr, plan);
-  else for (const warning of plan.warnings) progress.note(warning);
-  const asks = changesAnything && !context.dryRun && !isConfirmedByFlag(context, findRemoteName(platform));
-  // The guard refuses to lose data. With `--volumes`, the user has asked for exactly that.
-  const answer = volumes
-    ? null
-    : await assertRemovalIsSafe(removal, { ...context, asksAboutDoubts: asks && hasTerminal() });
-  if (context.dryRun) return;
-  if (volumes && changesAnything && !plan.ownsLabel) requireDataLossFlag(name, context);
-
-  const acceptedDoubts = asks ? await confirm(context, platform, name, answer?.dangers ?? []) : [];
-  await withStackLock(env, name, async () => {
-    // Another change may have ended since the plan was made.
-    if (!isSameTakeDown(plan, await makePlan())) throw createOutdatedError();
-    // Check again, because a server that was empty may have received data while the prompt was open.
-    const current =
-      asks && !volumes
-        ? await assertRemovalIsSafe(removal, { ...context, acceptedDoubts, progress: { note: () => {} } })
-        : answer;
-    await applyPlan(plan, context, current?.savedFirst);
+  const command = { ...context, session, flags: context, signal };
+  const proposal = await propose(command, {
+    kind: 'down',
+    services,
+    volumes,
+    allowDataLoss,
+    folder,
+    composeFile,
+    isDryRun: context.dryRun,
   });
+  const consent = await confirm(command, proposal.plans[0]);
+  if (context.dryRun) return;
+
+  const { text, wayBack } = await withStackLock(env, name, async () => {
+    if (!services?.length) await stopMetricsProcess(env, name);
+    return context.stepped.run(command, proposal, consent);
+  });
+  if (text !== null) progress.done([text, wayBack].filter(Boolean).join('; '));
+  else if (proposal.observed.kind === 'down') {
+    const { length } = (await proposal.observed.remover.list(name)).volumes;
+    stderr.write(`nothing to remove for "${name}"${length === 0 ? '' : `; kept ${plural(length, 'volume')}`}\n`);
+  }
   if (volumes && (await hasStore(platform, name)))
     stderr.write('kept the snapshots, which `paws-top snapshot list` shows\n');
 }
 
-/** Returns the texts of the guard's doubts, which the person has then accepted. @throws StackError */
-async function confirm(context: Context, platform: Platform, name: string, dangers: readonly Danger[]) {
-  // Without the flag, any danger that has got this far is a doubt.
-  const doubts = context.allowDataLoss ? [] : dangers.map(({ text }) => text);
-  const losesData = context.volumes || context.allowDataLoss || doubts.length > 0;
-  await requireConsent(context, {
-    remote: findRemoteName(platform),
-    word: doubts.length > 0 ? name : undefined,
-    saveSnapshot: losesData ? offerSnapshot(context, platform, name) : undefined,
-    signal: context.signal,
-  });
-  return doubts;
-}
-
-function printTakeDown(output: ProgressOutput, plan: TakeDownPlan): void {
-  const { effects, warnings } = plan;
-  if (effects.length === 0) printPlan(output, ['Changes nothing: the project has no containers.', ...warnings]);
-  else printPlan(output, [...effects, ...warnings], formatCommands(plan));
-}
-
-async function applyPlan(plan: TakeDownPlan, context: Context, saved: readonly string[] | undefined): Promise<void> {
-  if (!plan.isPartial) await stopMetricsProcess(context.env, plan.name);
-  const { openDependencies, allowDataLoss = false } = context;
-  const savedFirst = saved && { containers: saved, openDependencies, mayFail: allowDataLoss };
-  const summary = await takeDown(plan, { ...context, savedFirst });
-  if (summary !== null) return context.progress.done(summary);
-
-  const { volumes } = await plan.remover.list(plan.name);
-  const kept = volumes.length === 0 ? '' : `; kept ${plural(volumes.length, 'volume')}`;
-  context.stderr.write(`nothing to remove for "${plan.name}"${kept}\n`);
-}
+/** A take-down finds the files by itself, because it must also work without them. */
+const startsNothing = (): Promise<never> => Promise.reject(new StackError('internal', 'a take-down starts nothing'));

@@ -29,7 +29,7 @@ export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions
  */
 async function applyUndo(undo: UndoStep, entry: JournalEntry, platform: Platform): Promise<string | null> {
   if (undo.op === 'revert-restore')
-    return (await import('../../actions/snapshots/revert.ts')).revertRestore(undo, platform, entry.project);
+    return (await import('../../changes/snapshots/revert.ts')).revertRestore(undo, platform, entry.project);
 
   const scope = entry.containers ?? entry.project;
   let uninspected: readonly UninspectedContainer[] = [];

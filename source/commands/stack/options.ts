@@ -1,8 +1,12 @@
-import type { ActionDependenciesOpener } from '../../actions/project/leadership-mover.ts';
-import type { ProgressOutput } from '../../actions/project/progress.ts';
-import type { ReadinessCheck } from '../../actions/project/up/wait.ts';
 import type { RunSubprocess } from '../../base/process/run.ts';
+import type { ProgressOutput, ProgressReporter } from '../../changes/progress.ts';
+import type { ActionDependenciesOpener, ReadinessCheck, Session } from '../../changes/session.ts';
+import type { ComposeProject } from '../../platform/compose/compose.ts';
+import type { ComposeEngine } from '../../platform/compose/engine.ts';
+import type { FileChoice } from '../../platform/compose/project/definitions.ts';
 import type { connectPlatform } from '../../platform/connect.ts';
+import type { ContainerDetails } from '../../platform/container.ts';
+import type { SteppedRun } from '../change/run.ts';
 import type { ConsentFlags } from '../consent.ts';
 import type { UpFlags } from './declaration.ts';
 
@@ -24,6 +28,7 @@ export type StackCommandOptions = ConsentFlags & {
   /** Containers may be removed although their data is lost with them. */
   readonly allowDataLoss?: boolean;
   readonly dryRun?: boolean;
+  readonly readOnly?: boolean;
   readonly services?: readonly string[];
   /** Overrides for tests. */
   readonly connect?: typeof connectPlatform;
@@ -40,4 +45,16 @@ export type UpOptions = StackCommandOptions &
     /** Decides when the stack is ready. Default: when every container is healthy. */
     readonly ready?: ReadinessCheck | undefined;
     readonly timeoutMs?: number | undefined;
+  };
+
+/** The context of `up` once its engine and its project are known. */
+export type UpContext = Omit<UpOptions, 'project'> &
+  Pick<Session, 'assertMayChange'> & {
+    readonly project: ComposeProject;
+    readonly progress: ProgressReporter;
+    readonly setup: ComposeEngine;
+    readonly files: FileChoice;
+    /** All containers of the engine, as they were just listed. */
+    readonly containers: readonly ContainerDetails[];
+    readonly stepped: SteppedRun;
   };

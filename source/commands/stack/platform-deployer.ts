@@ -1,17 +1,16 @@
 /** `up` and `down` on a platform that deploys the included stack by itself, which at present means Kubernetes. */
 
-import { diagnoseProject } from '../../actions/project/diagnosis.ts';
-import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
-import { createLocalImageBuilder } from '../../actions/project/included/local-images.ts';
-import type { ProgressReporter } from '../../actions/project/progress.ts';
-import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
+import { createLocalImageBuilder } from '../../changes/included/local-images.ts';
+import type { ProgressReporter } from '../../changes/progress.ts';
+import { diagnoseProject } from '../../changes/wait/diagnosis.ts';
+import { waitForHealthyServices } from '../../changes/wait/services.ts';
 import { connectPlatform } from '../../platform/connect.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import type { Deployer } from '../../platform/deployment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { invalidValueError } from '../flags.ts';
-import { confirmAndApply, describeRemoval, describeUpdate } from './deployed-change.ts';
+import { assertRemovalIsSafe, confirmAndApply, describeRemoval, describeUpdate } from './deployed-change.ts';
 import type { DownOptions } from './down.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
@@ -68,8 +67,9 @@ export const down = (options: DownOptions): Promise<number> =>
   withDeployer(options, async ({ platform, deployer, progress, signal }) => {
     const { volumes } = options;
     const project = options.project ?? '';
-    if (!volumes) await assertRemovalIsSafe({ platform, project, select: selectShipped }, { ...options, progress });
-    const effects = describeRemoval(selectShipped(await platform.list(project)).length, volumes);
+    const containers = selectShipped(await platform.list(project));
+    if (!volumes) await assertRemovalIsSafe({ ...options, progress }, { platform, project }, containers);
+    const effects = describeRemoval(containers.length, volumes);
     await confirmAndApply(options, { platform, project, effects }, () =>
       deployer.remove({ signal, progress, volumes }),
     );

@@ -1,7 +1,8 @@
 /** Interprets the arguments of `profile`. */
 
-import type { ProfileRequest } from '../../actions/project/profile/selection.ts';
 import { StackError } from '../../base/errors.ts';
+import { policyOf } from '../../changes/included/policy.ts';
+import type { ProfileChoice } from '../../changes/profile/selection.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';
 import type { ComposeProject } from '../../platform/compose/compose.ts';
 import { listComposeProfiles } from '../../platform/compose/compose-file.ts';
@@ -12,8 +13,9 @@ import type { ProfileFlags } from './declaration.ts';
 /** @throws StackError `usage` */
 export function parseProfileRequest(
   { flags, args }: CommandDependencies<ProfileFlags>,
-  { file, isShipped }: ComposeProject,
-): ProfileRequest {
+  project: ComposeProject,
+): ProfileChoice {
+  const { file } = project;
   const { add, remove } = flags;
   const [name] = args;
   const toggled = [...add, ...remove];
@@ -25,7 +27,7 @@ export function parseProfileRequest(
     throw conflictingFlagsError('cannot add and remove the same profile');
 
   for (const profile of [...args, ...toggled]) requireProfile(file, profile);
-  if (isShipped && name === undefined)
+  if (policyOf(project).hasOneProfile && name === undefined)
     throw conflictingFlagsError('the included stack runs one profile at a time; switch with `paws-top profile NAME`');
   return name ?? { add, remove };
 }

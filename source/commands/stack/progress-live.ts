@@ -1,6 +1,6 @@
-import { formatStepDuration, type ProgressReporter, type ProgressRow } from '../../actions/project/progress.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { isUtf8Locale } from '../../base/locale.ts';
+import { formatStepDuration, type ProgressReporter, type ProgressRow } from '../../changes/progress.ts';
 import type { ProgressOptions } from './progress-plain.ts';
 
 const nameWidth = 8;

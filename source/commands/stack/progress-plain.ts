@@ -1,5 +1,5 @@
-import { formatStepDuration, type ProgressOutput, type ProgressReporter } from '../../actions/project/progress.ts';
 import { sanitizeLines } from '../../base/format.ts';
+import { formatStepDuration, type ProgressOutput, type ProgressReporter } from '../../changes/progress.ts';
 import type { BackgroundProgress } from '../../platform/deployment.ts';
 
 export type ProgressOptions = {

@@ -1,4 +1,4 @@
-import type { ProgressReporter } from '../../actions/project/progress.ts';
+import type { ProgressReporter } from '../../changes/progress.ts';
 import { createLiveProgress } from './progress-live.ts';
 import { createPlainProgress, type ProgressOptions } from './progress-plain.ts';
 

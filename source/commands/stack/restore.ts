@@ -1,7 +1,7 @@
-import { loadDumpOperations } from '../../actions/operable-systems.ts';
-import { saveSnapshotFirst } from '../../actions/snapshots/offer.ts';
+import { saveSnapshotFirst } from '../../actions/changes/snapshot-offer.ts';
 import { StackError, shellExitCodes } from '../../base/errors.ts';
 import { includedStackName } from '../../base/topology.ts';
+import { loadDumpOperations } from '../../changes/operable-systems.ts';
 import { findRemoteName } from '../../platform/platform.ts';
 import { inPlaceChoice, type RestoreSettings, throwAsUnchanged } from '../../systems/contract/actions/operations.ts';
 import type { Action, ActionContext, ActionDependencies, ActionPreview } from '../../systems/contract/actions/types.ts';

@@ -1,22 +1,22 @@
 /** `paws-top snapshot`: lists, saves, restores, deletes and prunes snapshots of the project's volumes. */
 
-import { describeDiskUse, describeSnapshot, listSnapshots } from '../../actions/snapshots/list.ts';
-import { selectSnapshots } from '../../actions/snapshots/origin.ts';
-import { planSnapshotChange, type SnapshotRequest } from '../../actions/snapshots/request.ts';
-import { readServices } from '../../actions/snapshots/services.ts';
-import { assertAccepted } from '../../actions/snapshots/stop.ts';
-import type { SavedSnapshot, Source } from '../../actions/snapshots/store.ts';
 import { StackError, shellExitCodes, toProblem } from '../../base/errors.ts';
 import { shell } from '../../base/quoting.ts';
-import { findRemoteName } from '../../platform/platform.ts';
+import type { SnapshotRequest } from '../../changes/request.ts';
+import { toSession } from '../../changes/session.ts';
+import { describeDiskUse, describeSnapshot, listSnapshots } from '../../changes/snapshots/list.ts';
+import { selectSnapshots } from '../../changes/snapshots/origin.ts';
+import { readServices } from '../../changes/snapshots/services.ts';
+import type { SavedSnapshot, Source } from '../../changes/snapshots/store.ts';
+import { summariseResult } from '../../changes/summary.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { cell, formatTable, rightAlignedCell } from '../../text/plain-table.ts';
+import { confirm, propose } from '../change/confirm.ts';
+import { runAsOneStep } from '../change/run.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { requireConsent } from '../consent.ts';
 import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import type { SnapshotFlags } from './declaration.ts';
-import { printPlan } from './print-plan.ts';
 import { createProgressReporter } from './progress.ts';
 import { openProjectDependencies } from './with-project.ts';
 
@@ -63,7 +63,7 @@ export async function snapshotCommand(command: CommandDependencies<SnapshotFlags
     const opened = await runUntilAborted(signal, () => openProjectDependencies(command));
     close = opened.close;
     if (verb === 'list') await printList(command, opened.dependencies, signal);
-    else await change(command, opened.dependencies, { verb, name, savedIn, signal });
+    else await change(command, opened.dependencies, { kind: 'snapshot', verb, name, savedIn }, signal);
     return 0;
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -102,38 +102,23 @@ async function printList(
 }
 
 async function change(
-  command: CommandDependencies<SnapshotFlags>,
+  context: CommandDependencies<SnapshotFlags>,
   dependencies: ActionDependencies,
   request: SnapshotRequest,
+  signal: AbortSignal,
 ): Promise<void> {
-  const { flags, stdout, stderr, env, color } = command;
-  const { verb, signal } = request;
-  const planned = await planSnapshotChange(dependencies, request);
-  const isAccepted = (): boolean => flags.allowDataLoss === true;
-  assertAccepted({ isAccepted }, planned.dangers);
-  const losses = planned.dangers.map(({ text }) => `${text}.`);
-  printPlan(flags.dryRun ? stdout.stream : stderr, [...losses, ...planned.effects]);
-  if (flags.dryRun) return;
-  const remote = findRemoteName(dependencies.platform);
-  if (planned.needsConsent || remote !== null) await requireConsent(flags, { remote, signal });
-
+  const { flags, stdout, stderr, env, color } = context;
   const progress = createProgressReporter({ output: stderr, env, color });
-  progress.step(verb);
-  try {
-    const { text, snapshots } = await planned.run({
-      isAccepted,
-      dependencies,
-      signal,
-      log: progress.note,
-      showOutput: progress.detail,
-    });
-    progress.done('');
-    progress.close('done');
-    const described = snapshots.map(toJson);
-    const fields = verb === 'prune' ? { snapshots: described } : { snapshot: described[0] };
-    await (flags.json ? printJson(command, fields) : stdout.write(`${text}\n`));
-  } catch (error) {
-    progress.close('failed');
-    throw error;
-  }
+  const command = { session: toSession(dependencies), flags, stdout: stdout.stream, stderr, progress, signal };
+  const proposal = await propose(command, request);
+  const [plan] = proposal.plans;
+  const consent = await confirm(command, plan);
+  if (flags.dryRun) return;
+
+  const result = await runAsOneStep(command, request.verb, proposal, consent);
+  progress.done('');
+  progress.close('done');
+  const described = result.snapshots.map(toJson);
+  const fields = request.verb === 'prune' ? { snapshots: described } : { snapshot: described[0] };
+  await (flags.json ? printJson(context, fields) : stdout.write(`${summariseResult(request, plan, result)}\n`));
 }

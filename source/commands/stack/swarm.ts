@@ -1,17 +1,15 @@
 /** `up --swarm` and `down --swarm`. */
 
 import { existsSync } from 'node:fs';
-import { diagnoseProject } from '../../actions/project/diagnosis.ts';
-import { assertRemovalIsSafe } from '../../actions/project/guard.ts';
-import type { ProgressReporter } from '../../actions/project/progress.ts';
-import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { includedStackName } from '../../base/topology.ts';
+import type { ProgressReporter } from '../../changes/progress.ts';
+import { diagnoseProject } from '../../changes/wait/diagnosis.ts';
+import { waitForHealthyServices } from '../../changes/wait/services.ts';
 import { type ComposeProject, loadComposeProject } from '../../platform/compose/compose.ts';
 import { servicesInProfile } from '../../platform/compose/compose-file.ts';
 import { readServiceContainers } from '../../platform/compose/project/find.ts';
 import { secretsFilePath } from '../../platform/compose/secrets.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { ContainerDetails } from '../../platform/container.ts';
 import type { Deployer } from '../../platform/deployment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { openSwarmDeployer } from '../../platform/providers.ts';
@@ -19,7 +17,7 @@ import { requireDataLossFlag } from '../consent.ts';
 import { conflictingFlagsError, invalidValueError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { runStackCommand } from '../until-aborted.ts';
-import { confirmAndApply, describeRemoval, describeUpdate } from './deployed-change.ts';
+import { assertRemovalIsSafe, confirmAndApply, describeRemoval, describeUpdate } from './deployed-change.ts';
 import type { DownOptions } from './down.ts';
 import type { UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
@@ -63,8 +61,7 @@ export const down = (options: DownOptions): Promise<number> =>
     // `--project` can also name a stack that the user has deployed.
     const isIncludedName = name === includedStackName(env) || existsSync(secretsFilePath(env, name));
     const isIncluded = containers.length === 0 ? isIncludedName : containers.every(({ origin }) => origin.isShipped);
-    const removal = { platform, project: name, select: (all: readonly ContainerDetails[]) => all };
-    if (!volumes) await assertRemovalIsSafe(removal, { ...options, progress });
+    if (!volumes) await assertRemovalIsSafe({ ...options, progress }, { platform, project: name }, containers);
     else if (!isIncluded) requireDataLossFlag(name, options);
 
     const effects = describeRemoval(containers.length, volumes);

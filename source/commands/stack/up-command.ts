@@ -28,7 +28,7 @@ export async function upCommand(context: CommandDependencies<UpFlags>): Promise<
     build: flags.build || !flags.cache,
     noCache: !flags.cache,
     async ready(project) {
-      const { checkStackReadiness } = await import('../../actions/project/up/wait.ts');
+      const { checkStackReadiness } = await import('../../changes/wait/services.ts');
       const { openMonitor } = await import('../open-monitor.ts');
       const ignored = { ignoresJournal: true, ignoresUntrustedFiles: true };
       monitor ??= openMonitor({ flags: { ...flags, project }, env, program, ...ignored });
@@ -71,7 +71,18 @@ function toOptions(command: 'up' | 'down', context: CommandDependencies<UpFlags 
     async openDependencies(name: string) {
       const { openActionDependencies } = await import('../action-dependencies.ts');
       const openDrillMonitor = () => context.openDrillMonitor(name);
-      return openActionDependencies({ host, env, project: name, cluster, composeFile, program, openDrillMonitor });
+      // The change that needs the members has checked the checkout, and holds the lock.
+      const assertMayChange = async () => rejectIfReadOnly(flags);
+      return openActionDependencies({
+        assertMayChange,
+        host,
+        env,
+        project: name,
+        cluster,
+        composeFile,
+        program,
+        openDrillMonitor,
+      });
     },
   };
 }

@@ -2,15 +2,15 @@
  * The second part of `up --observe`: starts Prometheus, the exporters and Grafana as a Compose project of their own, and
  * a `paws-top metrics` process on this machine for Prometheus to scrape.
  */
+
 import { existsSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import type { UpContext } from '../../actions/project/up/context.ts';
-import { waitForHealthyServices } from '../../actions/project/up/wait.ts';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { lastOutputLines, type RunSubprocess } from '../../base/process/run.ts';
 import { retryOnce } from '../../base/wait.ts';
+import { waitForHealthyServices } from '../../changes/wait/services.ts';
 import { applyAddressChoices, choosePorts } from '../../platform/compose/choose-addresses.ts';
 import {
   type ComposeProject,
@@ -26,6 +26,7 @@ import { requireCapability } from '../../platform/platform.ts';
 import { observabilityProjectName } from '../../systems/find/dashboards.ts';
 import { metricsPort, startMetricsProcess } from '../metrics/metrics-process.ts';
 import { copyGrafanaFiles } from './grafana-files.ts';
+import type { UpContext } from './options.ts';
 
 const pullTimeoutMs = 300_000;
 

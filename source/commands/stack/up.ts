@@ -1,11 +1,9 @@
 import { resolve } from 'node:path';
-import { defaultIncludedProfile } from '../../actions/project/included/checks.ts';
-import { createLeadershipMover, type LeadershipMover } from '../../actions/project/leadership-mover.ts';
-import type { ProgressReporter } from '../../actions/project/progress.ts';
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { includedStackName } from '../../base/topology.ts';
 import { retryOnce } from '../../base/wait.ts';
+import { defaultIncludedProfile } from '../../changes/included/policy.ts';
 import { readComposeFlags } from '../../config/startup.ts';
 import { withStackLock } from '../../journal/stack-lock.ts';
 import { requireProfile } from '../../platform/compose/active-profile.ts';
@@ -16,17 +14,21 @@ import { findComposeProject, listServiceContainers } from '../../platform/compos
 import { isFromShippedFolder, isShippedFile } from '../../platform/compose/shipped.ts';
 import { assertNoOtherWatch } from '../../platform/compose/watch-lock.ts';
 import { connectPlatform } from '../../platform/connect.ts';
-import type { ListedContainer, UninspectedContainer } from '../../platform/container.ts';
+import type { ListedContainer, PartlyListedContainer, UninspectedContainer } from '../../platform/container.ts';
 import { createDetailsNeededError, listAllContainersOn, omitUninspected } from '../../platform/listing.ts';
 import { openEngineInstaller } from '../../platform/providers.ts';
 import { type SelectedStack, selectStack } from '../../systems/find/select-stack.ts';
+import { createPermit } from '../change/permit.ts';
+import { createSteppedRun } from '../change/run.ts';
+import { shareMembers } from '../change/share-members.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
+import { listForSelection } from '../target/select.ts';
 import { runStackCommand } from '../until-aborted.ts';
 import { findOwnProjectFlag } from './arguments.ts';
-import type { UpOptions } from './options.ts';
+import type { UpContext, UpOptions } from './options.ts';
 import { createProgressReporter } from './progress.ts';
-import { startProfile, startProject } from './up-change.ts';
+import { startProject } from './up-change.ts';
 
 /**
  * Starts the engine and the project, and waits until the project is healthy. Idempotent.
@@ -35,7 +37,8 @@ import { startProfile, startProject } from './up-change.ts';
 export async function up(options: UpOptions): Promise<number> {
   const { stderr, env } = options;
   const progress = createProgressReporter({ output: stderr, env, color: options.color });
-  const mover = createLeadershipMover({ ...options, progress });
+  const stepped = createSteppedRun(progress);
+  const members = shareMembers(options.openDependencies);
   const connect = options.connect ?? connectPlatform;
   let installer: Awaited<ReturnType<typeof openEngineInstaller>> | undefined;
   let setup: ComposeEngine | undefined;
@@ -43,7 +46,7 @@ export async function up(options: UpOptions): Promise<number> {
   const watches = options.watch === true && !options.dryRun;
   let startedProject = '';
 
-  const code = await runStackCommand({ ...options, progress, mover, interruptHint }, async () => {
+  const code = await runStackCommand({ ...options, progress, stepped, interruptHint }, async () => {
     // The engine may have yet to be installed or started, which a dry run must not do. What is known without it lets a
     // mistake in the flags fail at once, and lets the installer begin to build the included stack's images.
     const listing = connect(options).then((platform) => listAllContainersOn(platform).finally(() => platform.close()));
@@ -61,7 +64,14 @@ export async function up(options: UpOptions): Promise<number> {
     const selected = await select(options, listed ?? (await retryOnce(() => listAllContainersOn(engine.platform))));
     if (selected.name !== expected.name) announceProject(stderr, selected.name);
 
-    const start = () => startSelected({ ...options, progress, mover }, engine, selected);
+    const selectAgain = async () => (await select(options, await listForSelection(engine.platform))).name;
+    const assertMayChange = createPermit(options, selected.name, selectAgain);
+    const start = () =>
+      startSelected(
+        { ...options, progress, stepped, assertMayChange, openDependencies: members.open },
+        engine,
+        selected,
+      );
     await (options.dryRun ? start() : withStackLock(env, selected.name, start));
     startedProject = selected.name;
     return 0;
@@ -69,6 +79,7 @@ export async function up(options: UpOptions): Promise<number> {
     // Remove the files of an image build that the installer began. After an interrupt, the next run removes them.
     if (!options.signal?.aborted) await installer?.cleanUp();
     setup?.platform.close();
+    await members.close();
   });
   if (code !== 0 || !watches) return code;
 
@@ -77,7 +88,7 @@ export async function up(options: UpOptions): Promise<number> {
   return watchInForeground({ ...options, project: startedProject, services, connect: () => connect(options) });
 }
 
-const select = (options: UpOptions, listed: readonly ListedContainer[]): Promise<SelectedStack> =>
+const select = (options: UpOptions, listed: readonly PartlyListedContainer[]): Promise<SelectedStack> =>
   selectStack(listed, { ...options, purpose: 'start' });
 
 /** Loads the file of `--compose-file`, or the included stack's, and checks the flags. Null for any other project. */
@@ -111,7 +122,7 @@ async function warnOfOmittedOverride(composeFile: string, env: NodeJS.ProcessEnv
 }
 
 async function startSelected(
-  options: UpOptions & { readonly progress: ProgressReporter; readonly mover: LeadershipMover },
+  options: UpOptions & Pick<UpContext, 'progress' | 'stepped' | 'assertMayChange'>,
   engine: ComposeEngine,
   { name, folder }: SelectedStack,
 ): Promise<void> {
@@ -134,17 +145,7 @@ async function startSelected(
 
   // Existing containers take their Compose files from the folder, or else from their own labels.
   const files = composeFile === null ? (folder ? 'folder' : 'labels') : 'given';
-  const acceptedDoubts: string[] = [];
-  const context = {
-    ...options,
-    project,
-    files,
-    profile,
-    setup: { ...engine, platform },
-    containers,
-    acceptedDoubts,
-  } as const;
-  await (profile === null ? startProject(context) : startProfile(context, profile));
+  await startProject({ ...options, project, files, profile, setup: { ...engine, platform }, containers });
 }
 
 /**

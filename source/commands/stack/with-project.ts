@@ -1,11 +1,12 @@
-import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { errorCodeOf, StackError, shellExitCodes } from '../../base/errors.ts';
 import { includedStackName } from '../../base/topology.ts';
+import { loadDumpOperations } from '../../changes/operable-systems.ts';
 import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { openActionDependencies } from '../action-dependencies.ts';
+import { createPermit } from '../change/permit.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { announceProject } from '../target/announce.ts';
 import { selectStackName } from '../target/select.ts';
@@ -75,6 +76,7 @@ export async function openProjectDependencies(context: CommandDependencies): Ret
     program,
     omitsUninspected,
     openDrillMonitor,
+    assertMayChange: createPermit(flags, project, () => selectStackName(context, 'change')),
   });
 }
 

@@ -2,6 +2,7 @@
  * The screen selects its stack to watch it, which is allowed from any folder. Whatever changes that stack, or reveals
  * its passwords, first asks here whether a command in the same folder would be allowed to.
  */
+
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { shell } from '../../base/quoting.ts';
@@ -11,6 +12,7 @@ import type { Monitor } from '../../monitor/types.ts';
 import { selectProject } from '../../platform/compose/project/select.ts';
 import type { Action } from '../../systems/contract/actions/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { rejectIfReadOnly } from '../flags.ts';
 import { isStackGiven, selectStackName } from './select.ts';
 
 type Screen = Pick<CommandDependencies, 'flags' | 'env'> & { readonly monitor: Pick<Monitor, 'store'> };
@@ -51,4 +53,10 @@ function assertIsShown(selected: string | undefined, shown: Snapshot | undefined
 async function isNeverStarted(shown: Snapshot | undefined, env: NodeJS.ProcessEnv): Promise<boolean> {
   if (shown === undefined || shown.containers.some(({ state }) => state !== 'missing')) return false;
   return (await selectProject({ project: shown.stack || null, containers: [], env }))?.start === undefined;
+}
+
+/** The runner's check, once it has the lock. It allows what any action may, as the controller has judged this one. */
+export async function permitPlan(screen: Screen): Promise<void> {
+  rejectIfReadOnly(screen.flags);
+  await assertMayChange(screen, { id: 'stack.up' });
 }

@@ -65,6 +65,8 @@ export type ComposeService = {
   readonly hasHealthCheck: boolean;
   /** Set if the service has rules in `develop.watch`. */
   readonly isWatchable?: true;
+  /** It has a hook that Compose runs when it starts or stops the container, and that the engine knows nothing of. */
+  readonly hasHooks?: true;
 };
 
 export type ComposeFile = {

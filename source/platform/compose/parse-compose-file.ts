@@ -60,6 +60,7 @@ function parseService(
     restart: interpolate(body.restart) || 'no',
     hasHealthCheck: isUnknownRecord(body.healthcheck) && body.healthcheck.disable !== true,
     ...(isUnknownRecord(body.develop) && arrayOrEmpty(body.develop.watch).length > 0 && { isWatchable: true }),
+    ...([body.pre_start, body.post_start, body.pre_stop].flatMap(arrayOrEmpty).length > 0 && { hasHooks: true }),
   };
 }
 

@@ -7,6 +7,7 @@ import {
   type ScaleDownContext,
   type ScaleDownRules,
 } from '../contract/actions/scale-down.ts';
+import { hasOnlyIndependentServers } from './replication-sets.ts';
 import { sentinelTiltMessage } from './sentinel/event-builders.ts';
 import type { RedisRow } from './types.ts';
 
@@ -27,6 +28,7 @@ function planSwitchover({ stackState: { report }, remains }: ScaleDownContext): 
   if (redis === null || staying.length === members.length || staying.length === 0) return null;
 
   const { master } = redis;
+  if (master === null && hasOnlyIndependentServers(redis)) return null;
   if (master === null) return 'Redis has no master, so the remaining nodes may be missing data: wait for a master';
   if (remains(master)) return null;
   if (sentinel === null || !sentinel.members.some(({ reading }) => reading === 'ok')) {

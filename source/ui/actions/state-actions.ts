@@ -118,8 +118,13 @@ export const toggleDialogCommands = (state: UiState, { lines }: ScreenLayout): U
   }));
 
 /** The text to type to confirm a destructive action: the target's name, or the action and the number of targets. */
-export const requiredConfirmationText = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>
-  targets.length === 1 ? (targets[0]?.name ?? '') : `${action.label.toLowerCase()} ${targets.length}`;
+export function requiredConfirmationText(
+  dialog: Pick<ActionDialog, 'action' | 'targets'> & Partial<Pick<ActionDialog, 'preview' | 'index'>>,
+): string {
+  const { action, targets, preview, index = 0 } = dialog;
+  const own = targets.length === 1 ? (targets[0]?.name ?? '') : `${action.label.toLowerCase()} ${targets.length}`;
+  return preview?.choices[index]?.confirmation ?? own;
+}
 
 /** Whether the dialog requires a typed confirmation. Also true while the preview is loading, because users type ahead. */
 export function needsTypedConfirmation({
@@ -127,7 +132,9 @@ export function needsTypedConfirmation({
   preview,
   index,
 }: Pick<ActionDialog, 'action' | 'preview' | 'index'>): boolean {
-  const isDestructive = action.danger === 'destroys' || preview?.choices[index]?.isDestructive === true;
+  const choice = preview?.choices[index];
+  const isDestructive =
+    action.danger === 'destroys' || choice?.isDestructive === true || choice?.confirmation !== undefined;
   return isDestructive && (preview?.refused ?? null) === null;
 }
 

@@ -1,6 +1,6 @@
 /** The two projects whose writes are checked: the included stack, and an ordinary Sentinel set-up without start scripts. */
 import type { TestContext } from 'vitest';
-import { createProject } from '../../actions/project/own-project.ts';
+import { createProject } from '../../changes/compose/own-project.ts';
 import { type AddressBlock, reserveAddresses } from '../../helpers/addresses.ts';
 import { cli } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';

@@ -1,5 +1,5 @@
 /** Derives from a seed a sequence that ends in lost, truncated or damaged files, or in an interrupted start. */
-import { createRandom } from '../../actions/project/differential/design.ts';
+import { createRandom } from '../../changes/compose/differential/design.ts';
 import type { Store } from '../members.ts';
 
 /** `ranks` name the store's members by their roles at the beginning: 0 is the leader. */

@@ -1,7 +1,7 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { buildConnectionStrings } from '../../../source/actions/connections.ts';
-import { loadSystemOperations } from '../../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../../source/base/topology.ts';
+import { loadSystemOperations } from '../../../source/changes/operable-systems.ts';
 import type { MemberAccess } from '../../../source/model/access.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import type { ConnectionString } from '../../../source/systems/contract/actions/console-types.ts';

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { pollUntilTrue } from '../../../source/base/wait.ts';
-import { createProject, job, type OwnProject, server } from '../../actions/project/own-project.ts';
+import { createProject, job, type OwnProject, server } from '../../changes/compose/own-project.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { listenForTest } from '../../helpers/listen.ts';
 import { ensureDebianPackages } from '../../helpers/programs.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ProfilePlan } from '../../../source/actions/project/profile/plan.ts';
-import { formatProfilePlan } from '../../../source/commands/stack/profile.ts';
+import type { ProfilePlan } from '../../../source/commands/stack/profile-text.ts';
+import { formatProfilePlan } from '../../../source/commands/stack/profile-text.ts';
 
 const plain = { color: false, ascii: false, width: 60 };
 const plan: ProfilePlan = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatStepDuration } from '../../../source/actions/project/progress.ts';
+import { formatStepDuration } from '../../../source/changes/progress.ts';
 import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkStackReadiness } from '../../../source/actions/project/up/wait.ts';
+import { checkStackReadiness } from '../../../source/changes/wait/services.ts';
 import type { Monitor } from '../../../source/monitor/types.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';

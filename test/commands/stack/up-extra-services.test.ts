@@ -1,9 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import type { UpContext } from '../../../source/actions/project/up/context.ts';
-import { createExtraServiceFinder } from '../../../source/actions/project/up/extra-services.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
+import { findExtraServices } from '../../../source/changes/profile/extra-services.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { servicesInProfile } from '../../../source/platform/compose/compose-file.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
@@ -26,7 +25,6 @@ beforeEach(() => {
 
 /** Computes the extra services for the small profile, given Sentinel's saved master, the volumes and running services. */
 async function neededBeforeStart(master: string, volumes: readonly string[], running: readonly string[] = []) {
-  const notes: string[] = [];
   const ran: string[] = [];
   const cli: RunSubprocess = async ([verb = '', ...rest]) => {
     ran.push(verb);
@@ -40,9 +38,14 @@ async function neededBeforeStart(master: string, volumes: readonly string[], run
     env: {},
   });
   const engine = await fakeEngine(running.map((name) => details(name))).connect();
-  const given = { project, progress: { note: (text: string) => notes.push(text) }, setup: { platform: engine, cli } };
-  const core = await createExtraServiceFinder(given as unknown as UpContext, servicesInProfile(project.file, 'small'));
-  return { needed: core === null ? null : await core.before(), notes, ran };
+  const services = servicesInProfile(project.file, 'small');
+  const { services: needed, notes } = await findExtraServices({
+    engine: { platform: engine, cli },
+    project,
+    services,
+    asksMembers: false,
+  });
+  return { needed, notes, ran };
 }
 
 test('a master outside the profile is also started, with its Sentinels, and a note explains why', async () => {
@@ -68,6 +71,6 @@ test('the saved configuration is not read when the Sentinels are running', async
 test('no extra members are needed if the master is in the profile or no other member has data', async () => {
   expect((await neededBeforeStart('one', ['one', 'two', 'guard'])).needed).toEqual([]);
   const { needed, ran } = await neededBeforeStart('two', ['one']);
-  expect(needed).toBeNull();
+  expect(needed).toEqual([]);
   expect(new Set(ran)).toEqual(new Set(['volume']));
 });

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { listDepartures } from '../../../source/actions/project/departures.ts';
-import { tabulateContainers } from '../../../source/actions/project/take-down-text.ts';
-import { listServiceRows, waitForHealthyServices } from '../../../source/actions/project/up/wait.ts';
 import { StackError } from '../../../source/base/errors.ts';
 import type { RunSubprocess } from '../../../source/base/process/run.ts';
+import { listDepartures } from '../../../source/changes/compose/departures.ts';
+import { tabulateContainers } from '../../../source/changes/take-down/describe.ts';
+import { listServiceRows, waitForHealthyServices } from '../../../source/changes/wait/services.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import type { UpOptions } from '../../../source/commands/stack/options.ts';
 import { createProgressReporter } from '../../../source/commands/stack/progress.ts';
@@ -22,6 +22,7 @@ import type { Platform } from '../../../source/platform/platform.ts';
 import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
 import { parseComposeFile } from '../../helpers/compose-file.ts';
 import { answerComposeQuestion } from '../../helpers/fake-compose.ts';
+import { fakeControl } from '../../helpers/fake-control.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 import { containerWith, labelled } from '../../platform/containers.ts';
 
@@ -67,8 +68,9 @@ function fakeDocker(
   after: ContainerDetails[] = before,
   answers: Record<string, string | number> = {},
 ) {
-  const engine = fakeEngine(before);
   const ran: string[] = [];
+  const { control } = fakeControl({ stop: async (name) => void ran.push(`stop ${name}`) });
+  const engine = fakeEngine(before, control);
   const run: RunSubprocess = async (argv, options) => {
     options?.signal?.throwIfAborted();
     const line = argv.join(' ').replace(/^(\S+ compose) .*--file \S+ /, '$1 ');
@@ -229,6 +231,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
         containers: await engine.list(),
         files: 'given',
       }),
+      assertMayChange: async () => {},
       pendingChanges: async () => [],
       undoLeftovers: async () => {},
       journalUndo: async () => async () => {},
@@ -242,7 +245,7 @@ test('removing members that could be leaders runs as a profile change', async ()
   const fake = fakeDocker([withSystem('db', 'patroni'), withSystem('db2', 'patroni')]);
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   expect(await upWith(fake, { openDependencies })).toBe(0);
-  expect(openedProjects).toEqual(['theirs', 'theirs']);
+  expect(openedProjects).toEqual(['theirs']);
   expect(fake.changed()).toEqual([removalOf('db2')]);
 });
 
@@ -263,7 +266,7 @@ test('if the switchover fails, no member is removed and the reason is reported',
 test('a stopped member is removed without a switchover', async () => {
   const fake = fakeDocker([
     withSystem('db', 'patroni'),
-    withSystem('db2', 'patroni', { state: 'exited', exitCode: 0 }),
+    withSystem('db2', 'patroni', { state: 'exited', exitCode: 143 }),
   ]);
   expect(await upWith(fake)).toBe(0);
   expect(fake.changed()).toContainEqual(removalOf('db2'));
@@ -276,8 +279,9 @@ test('down moves leadership to the members that every profile has, and stops the
   const { openedProjects, openDependencies } = noSwitchoverDependencies(fake);
   expect(await downWith(fake, { openDependencies })).toBe(0);
   expect(openedProjects).toEqual(['theirs']);
-  expect(fake.changed().slice(0, 2)).toEqual([
-    'docker stop id-db2 id-web',
+  expect(fake.changed().slice(0, 3)).toEqual([
+    'stop theirs-db2-1',
+    'stop theirs-web-1',
     'docker compose --profile large down --remove-orphans',
   ]);
 });

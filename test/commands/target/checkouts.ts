@@ -11,7 +11,7 @@ import { createScreenDependencies } from '../../../source/commands/screen-depend
 import { setComposeFlags } from '../../../source/config/startup.ts';
 import type { Action, ActionPreview, ActionTarget } from '../../../source/systems/contract/actions/types.ts';
 import { listActionTargetPairs } from '../../../source/ui/actions/action-menu-items.ts';
-import { createProject } from '../../actions/project/own-project.ts';
+import { createProject } from '../../changes/compose/own-project.ts';
 import { defaultScreenFlags } from '../../helpers/flags.ts';
 import { cli } from '../../helpers/pty.ts';
 
@@ -67,6 +67,7 @@ export async function openControllers(cwd: string, given: Partial<ScreenFlags> =
     process.chdir(previous);
   });
 
+  if (flags.readOnly && dependencies.actions === null) throw new Error('cannot use --read-only: no key has an action');
   const actions = required(dependencies.actions);
   const state = () => required(monitor.store.get());
   monitor.start();

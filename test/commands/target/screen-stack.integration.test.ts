@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readProcessIdentity } from '../../../source/base/process/identity.ts';
 import { openJournal } from '../../../source/journal/journal.ts';
 import { createActionPreview } from '../../../source/systems/contract/actions/preview.ts';
-import { createProject, server } from '../../actions/project/own-project.ts';
+import { createProject, server } from '../../changes/compose/own-project.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { entryWith } from '../../journal/journal-entries.ts';

@@ -1,7 +1,7 @@
 /** Services whose failure shows only in their logs. Each printed fix is followed. */
 import { expect, onTestFinished, test } from 'vitest';
-import { createProject, server } from '../../actions/project/own-project.ts';
-import { database } from '../../actions/project/shop.ts';
+import { createProject, server } from '../../changes/compose/own-project.ts';
+import { database } from '../../changes/compose/shop.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { listen, listProblems, node } from '../../stack/services/project.ts';

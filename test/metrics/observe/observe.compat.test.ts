@@ -165,8 +165,6 @@ test('the Take down action in the UI also stops the observe stack, so that the n
   await screen.waitFor(/: take down/);
   screen.press('Enter');
   await screen.waitFor(/--observe/, 30_000);
-  screen.press(project);
-  await screen.waitFor(new RegExp(`> ${project}`));
   screen.press('Enter');
   await screen.waitFor(/Done after .*removed \d+ containers/, 90_000);
   expect(await observeContainers()).toEqual([]);

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { findTakenNames } from '../../../source/actions/project/taken-names.ts';
+import { findTakenNames } from '../../../source/changes/compose/taken-names.ts';
 import { adviseOtherPort, adviseSecondCopy } from '../../../source/platform/compose/clash-advice.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';

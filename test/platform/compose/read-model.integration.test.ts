@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { createSubprocessRunner, type RunSubprocess } from '../../../source/base/process/run.ts';
 import { loadComposeProject } from '../../../source/platform/compose/compose.ts';
 import { findComposeFiles } from '../../../source/platform/compose/compose-files.ts';
-import { variable } from '../../actions/project/own-project.ts';
+import { variable } from '../../changes/compose/own-project.ts';
 import { createTestFolder } from '../../helpers/temporary-folder.ts';
 import { errorWith } from '../error-with.ts';
 

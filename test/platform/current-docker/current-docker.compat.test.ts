@@ -14,7 +14,7 @@ import { findSuiteOf, listLiveFiles } from '../../setup/suites.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const projectTests = listLiveFiles().filter((file) =>
-  /^((actions|systems\/find)\/project|compose-watch)\/.*\.(integration|compat)\.test\.ts$/.test(file),
+  /^((actions|systems\/find)\/project|changes|compose-watch)\/.*\.(integration|compat)\.test\.ts$/.test(file),
 );
 const timeoutMs = 1_800_000;
 

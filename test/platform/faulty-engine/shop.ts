@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import Docker from 'dockerode';
 import pg from 'pg';
 import { waitUntil } from '../../../source/base/wait.ts';
-import { createProject, server } from '../../actions/project/own-project.ts';
+import { createProject, server } from '../../changes/compose/own-project.ts';
 import { startFaultyEngine } from '../../helpers/faulty-engine.ts';
 import { resolveImage } from '../images/stand-ins.ts';
 import { type Facts, listJournalFiles, listSettingsFiles, readProjectState } from './state.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { serviceActions } from '../../../source/actions/project/actions.ts';
+import { serviceActions } from '../../../source/actions/changes/project.ts';
 import { resolveDrillTargets } from '../../../source/drills/plan/targets.ts';
 import type { Snapshot } from '../../../source/model/snapshot.ts';
 import { assessSnapshot } from '../../../source/stack/assess.ts';

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import { server } from '../../actions/project/own-project.ts';
+import { server } from '../../changes/compose/own-project.ts';
 import { createLaptop } from '../../platform/laptop/laptop.ts';
 import { expectMixedServices, mixedServices } from './project.ts';
 

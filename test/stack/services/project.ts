@@ -1,7 +1,7 @@
 /** Small services with the faults and oddities of ordinary projects. */
 import { expect } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import { server } from '../../actions/project/own-project.ts';
+import { server } from '../../changes/compose/own-project.ts';
 
 export const node = (code: string, more: object = {}) => ({
   image: 'paws-top/backend',

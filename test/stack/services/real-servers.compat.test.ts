@@ -1,7 +1,7 @@
 // @module-tag serial
 /** Crashes, repairs and ordinary saves of real development servers, on an open screen. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createProject, server } from '../../actions/project/own-project.ts';
+import { createProject, server } from '../../changes/compose/own-project.ts';
 import { ensureDebianPackages, ensureNpmPackages, freePort } from '../../helpers/programs.ts';
 import { cli, openTerminal } from '../../helpers/pty.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';

@@ -1,7 +1,7 @@
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { after, createProject, job, server } from '../../actions/project/own-project.ts';
-import { database, sql } from '../../actions/project/shop.ts';
+import { after, createProject, job, server } from '../../changes/compose/own-project.ts';
+import { database, sql } from '../../changes/compose/shop.ts';
 import { applicationService } from '../../evidence/errors/application.ts';
 import { withActions } from '../../helpers/action-driver.ts';
 import { freePort } from '../../helpers/programs.ts';

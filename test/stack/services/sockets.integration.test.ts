@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/model/report.ts';
-import { createProject } from '../../actions/project/own-project.ts';
+import { createProject } from '../../changes/compose/own-project.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { checkSpeedGoal } from '../../helpers/time-limits.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadDumpOperations } from '../../../source/actions/operable-systems.ts';
+import { loadDumpOperations } from '../../../source/changes/operable-systems.ts';
 import { applicableDrills, findDrill } from '../../../source/drills/plan/choose.ts';
 import { emptyDrillFacts } from '../../../source/drills/plan/facts.ts';
 import { planDrill } from '../../../source/drills/plan/plan.ts';

@@ -54,6 +54,7 @@ export async function watchStack(servers: Servers, members: object, node: string
   const [program, host, project] = [await ensureNode(node), toMembersFileAddress(config), 'matrix'];
   const flags = { host, project, cluster: undefined, interval: 500, readOnly: true, heartbeat: false };
   const { dependencies, close } = await openActionDependencies({
+    assertMayChange: async () => {},
     ...{ host, env, project, cluster: null, composeFile: null, program: [program, cli] },
     openDrillMonitor: async () =>
       startDrillMonitor(openMonitor({ flags, env, timeoutMs: requestTimeoutMs, ignoresJournal: true })),

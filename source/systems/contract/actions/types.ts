@@ -47,6 +47,8 @@ export type ActionChoice = {
   readonly label: string;
   /** The user must type the target's name, whatever the action's danger level. */
   readonly isDestructive?: true;
+  /** The user must type this instead, such as the name of a remote engine. */
+  readonly confirmation?: string;
   /** The choice runs nothing, but opens the action's dialog again with this input. */
   readonly input?: string;
   /** The choice runs nothing, but asks for the input with which the action's dialog opens again. */
@@ -63,8 +65,10 @@ export type PlanTable = {
   readonly sentences: readonly string[];
 };
 
-/** What an action would do in the current state. Two previews are equivalent if only their `measurements` differ. */
+/** What an action would do in the current state. Two previews are equivalent if they have the same `identity`. */
 export type ActionPreview = {
+  /** Stands for a plan's steps and their losses. Without it, all fields but the `measurements` are compared. */
+  readonly identity?: string;
   /** Sentences that describe what is affected, what stops, and for how long. */
   readonly effects: readonly string[];
   /** Those of the `effects` that say what is lost or at risk. */
@@ -102,8 +106,6 @@ export type ActionRunContext = ActionContext & {
   readonly choice: string;
   /** Whether the user has accepted a danger. By default, none is. */
   readonly isAccepted?: ((danger: Danger) => boolean) | undefined;
-  /** The containers whose data must be saved as a snapshot before they are removed, as the guard has promised. */
-  readonly savedFirst?: readonly string[] | undefined;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
   readonly log: (text: string) => void;
   /** Shows a line of a program's output, such as a build's. Only the last few stay, and none reaches the timeline. */
@@ -136,7 +138,7 @@ export type Action = {
   readonly services?: readonly string[];
   /** Returns why the action is unavailable, or null if it is available. Must be cheap and pure. */
   unavailable(target: ActionTarget, state: StackState): string | null;
-  /** What a choice does to containers and their data, step by step, for the guard. Omit it if the action touches neither. */
+  /** What a choice does to containers and their data, step by step, for the guard. Omit it if the action touches neither, or runs a plan. */
   changes?(context: ActionContext, choice: string): Promise<readonly StackChange[]>;
   /** Works out what the action would do, without changing anything. @throws StackError */
   preview(context: ActionContext): Promise<ActionPreview>;
@@ -182,8 +184,11 @@ export type ActionDependencies = {
   readonly engine: ProjectEngine;
   /** Finds the Compose project, whether or not it runs. @throws StackError `precondition` if there is no file */
   readonly compose: () => Promise<ComposeDependencies>;
-  /** Stops another stack, the included one, under its own lock. */
-  readonly stopIncludedStack?: (name: string, signal: AbortSignal) => Promise<void>;
+  /**
+   * Refuses a change with `--read-only`, or if this folder does not select the project, as when another checkout has
+   * started it. @throws StackError
+   */
+  readonly assertMayChange: () => Promise<void>;
   /** Makes the screen show the project of this file, as `--compose-file` would. Absent if that flag was given. */
   readonly selectComposeFile?: ((path: string) => Promise<void>) | undefined;
   /** Runs `docker` or `podman` against the selected engine. */

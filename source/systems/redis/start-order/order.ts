@@ -3,7 +3,9 @@
  * promote whichever replica answers (redis.io, "High availability with Redis Sentinel"). So the *source*, which is the
  * node that provably has every write or that the user has chosen, must be the master before any other node returns.
  */
+
 import { formatBytes, formatList } from '../../../base/format.ts';
+import { findMemberByAddress } from '../../../base/members.ts';
 import { shell } from '../../../base/quoting.ts';
 import {
   anyOrder,
@@ -156,7 +158,8 @@ function orderAfter(source: NodeFacts, group: Group, basis: Basis): StartOrder {
 
   const emptied = [...started, ...sentinels].filter((member) => member.isStarted && member.missingVolume !== null);
   const { losses } = describeEmptyMembers(emptied, `It follows ${source.name}.`);
-  if (basis === 'routine' && (isRunning(source) || sentinels.length === 0)) return { ...anyOrder, losses };
+  if (basis === 'routine' && sentinels.length === 0) return { ...anyOrder, losses };
+  if (basis === 'routine' && isRunning(source)) return { ...orderBeside(source, group), losses };
   const reason = basis === 'chosen' ? 'you chose it' : 'it has every write';
   const effects = [
     `${source.isStarted ? 'Starts' : 'Makes the other nodes copy'} ${source.name} first, because ${reason}.`,
@@ -164,6 +167,23 @@ function orderAfter(source: NodeFacts, group: Group, basis: Basis): StartOrder {
   if (basis !== 'routine')
     effects.push('Sets the roles with REPLICAOF. A swap of roles pauses writes briefly, and disconnects clients.');
   return { ...anyOrder, stages: listStages(source, group, basis), effects, losses };
+}
+
+/**
+ * Starts replicas beside a master that runs. One whose settings name an earlier master would follow that until the
+ * Sentinels correct it, which takes their whole `failover-timeout` (redis, src/sentinel.c, sentinelRefreshInstanceInfo).
+ */
+function orderBeside(source: NodeFacts, group: Group): StartOrder {
+  const isMisled = ({ isStarted, state, masterHost }: NodeFacts): boolean =>
+    isStarted && state === 'stopped' && findMemberByAddress(group.nodes, masterHost) !== source;
+  const misled = group.nodes.filter(isMisled);
+  if (misled.length === 0) return anyOrder;
+  const containers = listStartedContainers([...group.nodes, ...group.sentinels]);
+  return {
+    ...anyOrder,
+    stages: [{ containers, task: new RoleKeeper(group, source, 'routine').join(misled) }],
+    effects: [`Makes ${formatNames(misled)} copy ${source.name}, which is the master now.`],
+  };
 }
 
 /**

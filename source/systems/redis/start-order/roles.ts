@@ -148,7 +148,8 @@ export class RoleKeeper {
       const leader = this.#leader;
       const declared = this.#returnedMaster ?? findMemberByAddress(this.#group.nodes, leader.masterHost) ?? undefined;
       const heir = this.#group.sentinels.length > 0 ? view.opinions[0]?.named : declared;
-      if (heir === undefined || heir === leader || view.hasExited(heir)) return null;
+      if (heir === leader) return this.#followSentinelsAddress(context, view);
+      if (heir === undefined || view.hasExited(heir)) return null;
       if (!heir.isStarted && heir.state !== 'running') return null;
 
       awaitedOffset ??= view.statusOf(leader)?.offset;
@@ -162,6 +163,15 @@ export class RoleKeeper {
         await this.#makeReplica(context, view, node, heir);
       return null;
     });
+  }
+
+  /** The replicas have joined before any Sentinel ran, and so by a name that the Sentinels may be unable to resolve. */
+  async #followSentinelsAddress(context: TaskContext, view: View): Promise<null> {
+    const address = view.opinions[0]?.master.address;
+    const isMisspelt = (node: NodeFacts): boolean =>
+      address !== undefined && view.follows(node, this.#leader) && view.statusOf(node)?.masterAddress !== address;
+    for (const node of this.#group.nodes.filter(isMisspelt)) await this.#makeReplica(context, view, node, this.#leader);
+    return null;
   }
 
   /** Addresses, logins and connections are prepared first, so that the pause of writes is short. */

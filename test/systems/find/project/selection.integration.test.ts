@@ -1,7 +1,7 @@
 /** The screen and the commands choose the same project and files, beside another project that has a database. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../../source/model/report.ts';
-import { createProject, type OwnProject, server, variable } from '../../../actions/project/own-project.ts';
+import { createProject, type OwnProject, server, variable } from '../../../changes/compose/own-project.ts';
 import { openTerminal, type PtyTerminal } from '../../../helpers/pty.ts';
 
 const timeoutMs = 60_000;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadDumpOperations } from '../../../../source/actions/operable-systems.ts';
+import { loadDumpOperations } from '../../../../source/changes/operable-systems.ts';
 import type { ActionDependencies } from '../../../../source/systems/contract/actions/types.ts';
 
 test('a backup without a server says to start the project, and does not name Patroni', async () => {

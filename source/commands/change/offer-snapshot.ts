@@ -1,0 +1,20 @@
+import type { ProgressOutput } from '../../changes/progress.ts';
+import { type Session, withMembers } from '../../changes/session.ts';
+import { printPlan } from './print-plan.ts';
+
+/** Makes the `saveSnapshot` of a request for consent; undefined on a platform without snapshots. */
+export function offerSnapshot(
+  session: Session,
+  stderr: ProgressOutput,
+  signal: AbortSignal,
+): (() => Promise<void>) | undefined {
+  if (session.engine.platform.openVolumes === undefined) return undefined;
+  const log = (text: string): void => void stderr.write(`${text}\n`);
+  return () =>
+    withMembers(session, async (dependencies) => {
+      const { proposeSave, saveFirst } = await import('../../changes/save-first.ts');
+      const proposal = await proposeSave(dependencies);
+      printPlan(stderr, proposal.plans[0].effects);
+      log((await saveFirst(proposal, { dependencies, signal, log })).text);
+    });
+}
