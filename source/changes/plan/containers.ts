@@ -224,7 +224,7 @@ export function planContainers(observed: ContainersObservation, saves: Saves): [
 
 /** Says where the change differs from Compose's. */
 function describeRemarks(
-  { request: { verb, byCommands }, services, hooks, state }: ContainersObservation,
+  { request: { verb, byCommands, followsDependents }, services, hooks, state }: ContainersObservation,
   targets: readonly Target[],
 ) {
   const names = targets.map(({ service }) => service);
@@ -232,13 +232,15 @@ function describeRemarks(
   const dependents = (verb === 'restart' ? services : [])
     .filter(({ dependsOn }) => dependsOn.some(({ service, restarts }) => restarts && names.includes(service)))
     .map(({ name }) => name)
-    .filter((name) => running.includes(name) && !names.includes(name));
-  const left = `Does not restart ${formatList(dependents)}, although depends_on asks for that.`;
+    .filter((name) => running.includes(name) && names.includes(name) === (followsDependents === true));
+  const remark = followsDependents
+    ? `Restarts ${formatList(dependents)} too, as depends_on asks.`
+    : `Does not restart ${formatList(dependents)}, although depends_on asks for that.`;
   const deleted =
     'The container and its files are deleted, but named volumes are kept. Use Start service to create it again.';
   return {
     effects: [
-      ...(dependents.length > 0 ? [left] : []),
+      ...(dependents.length > 0 ? [remark] : []),
       ...(verb === 'pause' ? [] : describeSkippedHooks(hooks, targets)),
     ],
     losses: verb === 'remove' ? [deleted] : (byCommands?.warnings.map((text) => `Note: ${text}.`) ?? []),
