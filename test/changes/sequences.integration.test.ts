@@ -183,3 +183,16 @@ test('the key for a restart follows depends_on, as the command does', async () =
   expect(await succeed(project, 'restart store --dry-run')).toContain('store, web: restart');
   expect(await succeed(project, 'restart store --dry-run --no-deps')).toContain('Does not restart web');
 });
+
+test("a failure says no less than Compose: a build's first error, and the variable that is not set", async () => {
+  const project = projectOf({
+    'compose.yaml': { services: { web: { build: '.' } } },
+    Dockerfile: `FROM ${server.image}\nRUN echo "app.c:$((3 + 4)): error: no such type"; seq 100 199; false\n`,
+  });
+  const { stderr } = await project.paws('up');
+  expect(stderr.slice(stderr.indexOf('building web failed'))).toContain('app.c:7: error: no such type');
+  expect(readFileSync(/the whole output is in (\S+)/.exec(stderr)?.[1] ?? '', 'utf8')).toContain('150\n');
+
+  project.write('compose.yaml', { services: { web: { ...server, ports: [`${variable('WEB')}:${variable('WEB')}`] } } });
+  expect(await project.paws('up')).toMatchObject({ stderr: expect.stringContaining('"WEB" variable is not set') });
+});

@@ -15,6 +15,7 @@ import { parseComposeWarnings } from '../../platform/compose/project/dry-run.ts'
 import { readServiceContainers } from '../../platform/compose/project/find.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { isImageCall } from '../compose/calls.ts';
+import { describeFailedBuild, keepLine, lastLinesOf } from '../compose/failed-output.ts';
 import type { PreparedChange } from '../compose/prepare.ts';
 import { reconnect } from '../compose/recovery/networks.ts';
 import { remember } from '../compose/remember.ts';
@@ -35,7 +36,6 @@ const callTimeoutMs = 3_600_000;
 /** After a cancellation, a replacement that has begun gets this long to finish, so that the service is not left down. */
 const replacementGraceMs = 15_000;
 const slowCallMs = 10_000;
-const failureLineCount = 20;
 
 /** Pulls and builds. No container changes, so a failure or a cancellation leaves the project as it was. @throws StackError */
 export async function makeImages(change: PreparedChange, progress: ChangeProgress): Promise<void> {
@@ -172,7 +172,7 @@ async function removeOrphans(
     requireZeroExitCode(await cli([verb, ...names], { signal, timeoutMs: callTimeoutMs }), what);
 }
 
-/** Runs one Compose command, and shows its progress and new warnings. @throws OutputError with its last lines */
+/** Runs one Compose command, and shows its progress and new warnings. @throws OutputError */
 async function runCall(
   { engine, inputs, facts, plan }: PreparedChange,
   call: ComposeCall,
@@ -187,12 +187,12 @@ async function runCall(
   const what = `${gerunds[call.step]} ${formatList(changed.length > 0 ? changed : call.services)}`;
   note(what);
 
-  let lastLines: readonly string[] = [];
+  const lines: string[] = [];
   function onLine(line: string): void {
     if (line.trim() === '') return;
     const text = redact(line);
     const [warning] = parseComposeWarnings(line).map(redact);
-    lastLines = [...lastLines.slice(1 - failureLineCount), warning ?? text];
+    keepLine(lines, warning ?? text);
     if (warning === undefined) detail(parseComposeProgressLine(text, plan.project) ?? text);
     else if (![...facts.warnings, ...plan.effects].some((known) => known.endsWith(warning)))
       note(`Compose warns: ${warning}`);
@@ -209,5 +209,7 @@ async function runCall(
   const { exitCode } = await running.finally(() => clearTimeout(timer));
   if (exitCode === 0) return;
   const summary = isImageCall(call) ? `${what} failed; no container was changed` : `${what} failed`;
-  throw new OutputError('rejected.command-failed', summary, lastLines);
+  const output =
+    call.step === 'build' ? await describeFailedBuild(engine.env, plan.project, lines) : lastLinesOf(lines);
+  throw new OutputError('rejected.command-failed', summary, output);
 }

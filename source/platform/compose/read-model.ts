@@ -18,6 +18,7 @@ import type { ComposeFile } from './compose-file.ts';
 import { type ComposeFilePaths, listComposePaths } from './compose-files.ts';
 import type { ComposeVariables } from './compose-variables.ts';
 import { toComposeFile } from './parse-compose-file.ts';
+import { withWarnings } from './project/dry-run.ts';
 import { haveFilesChanged, readFileTimes } from './project/file-times.ts';
 import { mergeComposeTexts, toEnvironmentMap } from './templates.ts';
 
@@ -70,10 +71,14 @@ async function ask(query: ModelQuery): Promise<Answer> {
   if (interpolated?.exitCode === 0) return { model: JSON.parse(interpolated.stdout), isInterpolated: true };
   const merged = await query.config(['--no-interpolate']);
   if (merged.exitCode === 0) return { model: JSON.parse(merged.stdout), isInterpolated: false };
-  throw describeRejection(query, merged);
+  throw describeRejection(query, merged, interpolated?.stderr);
 }
 
-function describeRejection({ location, texts, variables }: ModelQuery, result: SubprocessResult): StackError {
+function describeRejection(
+  { location, texts, variables }: ModelQuery,
+  result: SubprocessResult,
+  warnings = '',
+): StackError {
   const lines = texts.map(findYamlErrorLine);
   const index = lines.findIndex((line) => line !== null);
   // Compose's words on a syntax error may quote a secret that no parser can find.
@@ -89,7 +94,7 @@ function describeRejection({ location, texts, variables }: ModelQuery, result: S
     toEnvironmentMap(recordOrEmpty(body).environment),
   );
   const reason = createLogRedactor(Object.assign({}, ...environments, variables))(
-    sanitizeLine(lastOutputLines(result, 1)),
+    sanitizeLine(withWarnings(lastOutputLines(result, 1), warnings)),
   );
   return new StackError('precondition.invalid-compose-file', `Compose cannot read ${location.path}: ${reason}`);
 }

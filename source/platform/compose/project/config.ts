@@ -23,7 +23,7 @@ import { listComposePaths, listNamedEnvFiles, readComposeFiles } from '../compos
 import type { ComposeVariables } from '../compose-variables.ts';
 import type { ServerTest } from '../jobs.ts';
 import { mergeComposeTexts, usesAdvancedComposeSyntax } from '../templates.ts';
-import { parseComposeWarnings } from './dry-run.ts';
+import { parseComposeWarnings, withWarnings } from './dry-run.ts';
 
 /** A platform with the programs and settings that are needed to read or change a Compose project on it. */
 export type ProjectEngine = {
@@ -177,7 +177,7 @@ export async function readResolvedConfig(
   if (result.exitCode === 0) return addModels({ services: {}, ...JSON.parse(result.stdout), warnings }, compose);
 
   assertComposeAnswered(result, input.project.path);
-  const reason = redact(lastOutputLines(result, 1));
+  const reason = redact(withWarnings(lastOutputLines(result, 1), result.stderr));
   throw new StackError('precondition.invalid-compose-file', `Compose cannot read ${input.project.path}: ${reason}`);
 }
 

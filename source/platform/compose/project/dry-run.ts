@@ -55,3 +55,12 @@ export function parseComposeWarnings(output: string): readonly string[] {
 /** Returns the variable that a warning calls unset (compose-go, template/template.go), or null. */
 export const findUnsetVariable = (warning: string): string | null =>
   /^The "(\w+)" variable is not set/.exec(warning)?.[1] ?? null;
+
+/** A warning often has the cause of an error, such as the unset variable that has left a port empty. */
+export const withWarnings = (reason: string, output: string): string =>
+  [
+    reason,
+    ...parseComposeWarnings(output)
+      .slice(0, 5)
+      .map((warning) => `Compose warns: ${warning}`),
+  ].join('; ');
