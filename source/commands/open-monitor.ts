@@ -235,7 +235,7 @@ function createDiscovery(
 /** Registers the variables of the stack's containers, so that their passwords are masked in every log line. */
 async function maskPasswordsOf({ containers }: Topology, all: readonly ContainerDetails[]): Promise<void> {
   const { setStackVariables } = await import('../base/redact/log-redactor.ts');
-  const { listProjectWords } = await import('../platform/container-secrets.ts');
+  const { listProjectWords } = await import('../platform/project-words.ts');
   const ids = new Set(containers.map(({ id }) => id));
   const own = all.filter(({ container }) => ids.has(container.id));
   setStackVariables(

@@ -2,7 +2,8 @@
 import { createLineMasker } from '../base/redact/log-redactor.ts';
 import { listSecretTexts } from '../base/redact/printed-secrets.ts';
 import type { ContainerDetails } from '../platform/container.ts';
-import { listContainerSecrets, listProjectWords } from '../platform/container-secrets.ts';
+import { listContainerSecrets } from '../platform/container-secrets.ts';
+import { listProjectWords } from '../platform/project-words.ts';
 import type { LogSink } from './types.ts';
 
 export type LogMasker = {

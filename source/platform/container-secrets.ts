@@ -19,19 +19,6 @@ export function listProjectSecrets(details: ContainerDetails, all: readonly Cont
   return new Set([details, ...project].flatMap(listContainerSecrets));
 }
 
-/** Lists the words that anyone sees of these containers, in lower case: their names, images and folders, whole and in parts. */
-export function listProjectWords(containers: readonly ContainerDetails[]): ReadonlySet<string> {
-  const names = containers.flatMap(({ container: { project, service, name, image }, workingDirectory }) => [
-    project,
-    service,
-    name,
-    image,
-    workingDirectory,
-  ]);
-  const segments = names.flatMap((name) => name?.toLowerCase().split(/[/:@]/) ?? []);
-  return new Set(segments.flatMap((segment) => [segment, ...segment.split(/[._-]/)]));
-}
-
 /** Returns the function that prepares a line of this container's log for a report. */
 export function createContainerRedactor(
   details: ContainerDetails,
