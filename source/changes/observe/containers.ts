@@ -92,10 +92,14 @@ async function addDependents(session: Session, request: ContainersRequest): Prom
   const own = targets.map((target) => containerRowOfTarget(target, state)?.service);
   const running = state.report.containers.filter((row) => row.state === 'running' || row.state === 'restarting');
   const restarted = new Set([...own, ...starting]);
-  for (const name of restarted)
-    for (const other of services)
-      if (other.dependsOn.some(({ service, restarts }) => restarts && service === name))
-        if (running.some(({ service }) => service === other.name)) restarted.add(other.name);
+  const candidates = services.filter(({ name }) => running.some(({ service }) => service === name));
+  // The loop also visits the names that it adds, and so finds the dependents of dependents.
+  for (const name of restarted) {
+    const dependents = candidates.filter(({ dependsOn }) =>
+      dependsOn.some(({ service, restarts }) => restarts && service === name),
+    );
+    for (const dependent of dependents) restarted.add(dependent.name);
+  }
   const added = running.filter(({ service }) => restarted.has(service) && !own.includes(service));
   return { ...request, targets: [...targets, ...added.map(toTarget)] };
 }

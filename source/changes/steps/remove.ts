@@ -28,7 +28,11 @@ export type RemoveStep = {
 /** Longer than any container's stop grace period. */
 const removeTimeoutMs = 120_000;
 
-const claimRemoval = (service: string): string => `remove ${service}`;
+/** A service that makes way goes before its successor works, which needs a consent of its own. */
+function claimDeparture({ service, makesWay }: Departure): readonly string[] {
+  const removal = `remove ${service}`;
+  return makesWay ? [removal, `${service} makes way`] : [removal];
+}
 
 const describeOne = ({ project, usesCompose }: RemoveStep, { name, service }: Departure): Line => ({
   kind: 'remove',
@@ -72,9 +76,7 @@ export const remove: StepKind<RemoveStep> = {
     staysDown: 'remove',
   }),
   claims: ({ departures, temporary }) =>
-    departures
-      .filter(({ service }) => !temporary.includes(service))
-      .flatMap(({ service, makesWay }) => [claimRemoval(service), ...(makesWay ? [`${service} makes way`] : [])]),
+    departures.filter(({ service }) => !temporary.includes(service)).flatMap(claimDeparture),
   async run(step, context) {
     const { project, departures, usesCompose, profilesIfFailed } = step;
     const { session, progress, signal } = context;

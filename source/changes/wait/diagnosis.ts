@@ -5,7 +5,6 @@
 
 import { fallbackOnStackError } from '../../base/errors.ts';
 import { type Finding, fixOf, problemsOf } from '../../model/finding.ts';
-import { showWhole } from '../../model/quotes.ts';
 import type { StackState } from '../../model/view.ts';
 import { groupByCause } from '../../stack/causes/groups.ts';
 import { listLastingCauses, type Supervision } from '../../stack/causes/lasting.ts';
@@ -69,7 +68,8 @@ export function scheduleDiagnoses(
 /** Returns the lines of a cause, its evidence and its fix. */
 export const describeCause = (cause: Finding): readonly string[] => [
   `cause: ${cause.text}`,
-  ...(cause.evidence ?? []).flatMap((line) => `found: ${showWhole(line, cause)}`.split('\n')),
+  // An error also goes into JSON, so it has the short quote, without the values of rows.
+  ...(cause.evidence ?? []).map((line) => `found: ${line}`),
   ...`fix: ${fixOf(cause)}`.split('\n'),
 ];
 

@@ -18,8 +18,8 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
   let drawnLines = 0;
   let ticks = 0;
   const width = () => Math.max(20, (output.columns ?? 80) - 1);
-  const timer = setInterval(() => draw([]), frameIntervalMs);
-  timer.unref();
+  const animate = (): NodeJS.Timeout => setInterval(() => draw([]), frameIntervalMs).unref();
+  let timer: NodeJS.Timeout | undefined = animate();
 
   const formatStepLine = (mark: string, name: string, text: string, tookMs: number) => {
     const time = formatStepDuration(tookMs);
@@ -74,6 +74,8 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
     step: (name) => {
       endStep('good', step?.detail ?? '');
       step = { name, since: now(), detail: '', rows: [] };
+      // The way back from a failure has steps after `close`.
+      timer ??= animate();
       draw([]);
     },
     detail: (text) => {
@@ -100,6 +102,7 @@ export function createLiveProgress(options: ProgressOptions): ProgressReporter {
     },
     close: (outcome) => {
       clearInterval(timer);
+      timer = undefined;
       backgroundTasks.clear();
       endStep(outcome === 'failed' ? 'bad' : 'good', step?.detail ?? '');
     },
