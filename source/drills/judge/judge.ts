@@ -18,7 +18,7 @@ import { describeImitation, judgeImitation } from './imitation.ts';
 import { combineJudgements, decideVerdict, emptyJudgement, type Judgement, listReasons } from './judgement.ts';
 import { isDecidedBeforeUndo } from './late-undo.ts';
 import { findExceededAppLimits, findExceededLimits, findLimit, findUnappliedLimits } from './limits.ts';
-import { judgeMeasurement, toPublicCodes } from './measurement.ts';
+import { judgeMeasurement } from './measurement.ts';
 import { withAppLowerBound, withLowerBounds } from './own-trouble.ts';
 import { joinSentences, reasonCodes, reasonTexts } from './reasons.ts';
 import { judgeRehearsal, listRehearsalNotes } from './rehearsal.ts';
@@ -59,7 +59,7 @@ export function judgeDrill(observed: DrillEvidence): DrillJudgement {
   const measurements = evidence.measurements.map((measurement) => ({
     measurement,
     own: judgeMeasurement(measurement, evidence),
-    exceeded: toPublicCodes(measurement, findExceededLimits(withLowerBounds(measurement, evidence), context)),
+    exceeded: findExceededLimits(withLowerBounds(measurement, evidence), context),
   }));
   const apps = evidence.apps.map((app) => ({
     app,

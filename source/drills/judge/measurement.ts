@@ -1,5 +1,4 @@
 /** Judges one stream of test writes, apart from the user's limits. */
-import type { DrillReason } from '../../model/drills/report.ts';
 import { type DrillEvidence, formatLedgerSubject, type WriteMeasurement } from './evidence.ts';
 import { describePass, findDoubts, findUnmetExpectations, isTimingValid } from './expectations.ts';
 import { doubtIf, type Judgement } from './judgement.ts';
@@ -7,7 +6,7 @@ import { findOwnTroubleDoubts, withLowerBounds } from './own-trouble.ts';
 
 export function judgeMeasurement(measurement: WriteMeasurement, evidence: DrillEvidence): Judgement {
   // The times are judged at their lower bounds, so that a problem of paws-top itself cannot fail the drill.
-  const failures = toPublicCodes(measurement, findUnmetExpectations(withLowerBounds(measurement, evidence), evidence));
+  const failures = findUnmetExpectations(withLowerBounds(measurement, evidence), evidence);
   const doubts = [...findOwnTroubleDoubts(measurement, evidence), ...findDoubts(measurement, evidence)];
   // Whatever makes the times invalid is a doubt of the run.
   if (failures.length + doubts.length > 0 || !isTimingValid(measurement, evidence))
@@ -21,17 +20,4 @@ export function judgeMeasurement(measurement: WriteMeasurement, evidence: DrillE
     failures,
     doubts: doubtIf(!isComplete, 'drill.not-measured', problem, 'run it again'),
   };
-}
-
-/** Failures of writes through a Kubernetes Service are reduced to two codes, on which users' scripts match. */
-const serviceCodes: Readonly<Record<string, string>> = {
-  'drill.not-writable': 'drill.long-downtime',
-  'drill.slow-recovery': 'drill.long-downtime',
-  'drill.limit-downtime': 'drill.long-downtime',
-  'drill.limit-data-loss': 'drill.data-loss',
-};
-
-export function toPublicCodes(measurement: WriteMeasurement, reasons: readonly DrillReason[]): readonly DrillReason[] {
-  if (measurement.kind === 'client' || measurement.service === undefined) return reasons;
-  return reasons.map(({ code, text }) => ({ code: serviceCodes[code] ?? code, text }));
 }

@@ -194,9 +194,9 @@ test.each([{}, { baseline: cleanBaseline }, { limits: cleanBaseline }, { wasConn
 
 test('a Service that is down for longer than the target or a limit fails the drill', () => {
   const slow = evidence({}, { measurements: [good, service({ ...times(61_000), outageMs: 61_000 })] });
-  expect(judgeDrill(slow).codes).toEqual(['drill.long-downtime']);
+  expect(judgeDrill(slow).codes).toEqual(['drill.slow-recovery']);
   const limited = evidence({}, { measurements: [good, service({ outageMs: 28_000 })], baseline: cleanBaseline });
-  expect(judgeDrill(limited).codes).toEqual(['drill.long-downtime']);
+  expect(judgeDrill(limited).codes).toEqual(['drill.limit-downtime']);
   const ownBaseline = { ...cleanBaseline, 'Service db': { outageMs: 29_000 } };
   expect(judgeDrill({ ...limited, baseline: ownBaseline }).verdict).toBe('passed');
 });
