@@ -122,6 +122,10 @@ const commandOptions = {
   define: { ...commonOptions.define, BUILD_COMMIT: JSON.stringify(findCommit()) },
   target: 'node26',
 };
+// The images have Debian trixie's Node.js 20. No release of Debian has 26: forky and sid have 24, which needs a newer C
+// library than the images share. conda-forge has 26, but Debian packages no program that could install it in a build.
+const imageTarget = 'node20';
+
 const bundles = [
   build({
     ...commandOptions,
@@ -132,20 +136,19 @@ const bundles = [
     outdir: 'dist/bundle',
     splitting: true,
   }),
-  // An attached relay runs this one file in its helper container, which has Debian's Node.js 20.
+  // An attached relay runs this one file in its helper container.
   build({
     ...commonOptions,
     entryPoints: ['source/rehearsal/attach/agent/main.ts'],
     outfile: 'dist/bundle/relay-agent.cjs',
     format: 'cjs',
     banner: {},
-    target: 'node20',
+    target: imageTarget,
   }),
 ];
 if (existsSync('compose/backend/server.ts')) {
-  // The image has Debian's Node.js 20.
   const outfile = 'compose/backend/dist/server.mjs';
-  bundles.push(build({ ...commonOptions, entryPoints: ['compose/backend/server.ts'], outfile, target: 'node20' }));
+  bundles.push(build({ ...commonOptions, entryPoints: ['compose/backend/server.ts'], outfile, target: imageTarget }));
 }
 // esbuild has already printed the errors.
 const [results] = await Promise.all([Promise.all(bundles), buildTestModule(), buildStatusScript(commandOptions)]).catch(
