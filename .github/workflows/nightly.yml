@@ -99,6 +99,9 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: ./.github/actions/drill
         id: drill
         with:

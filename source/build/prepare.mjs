@@ -1,7 +1,7 @@
 /**
  * npm's `prepare` script. It builds the package when npm packs it or installs it from git, and does nothing for `npm ci`.
  * `npm start` runs it with `start` to install only what the build needs, without waiting for the test tools. It writes
- * only to this package's own folders, and must run on Node.js 20, because the GitHub action starts it on the job's Node.js.
+ * only to this package's own folders.
  */
 import { spawnSync } from 'node:child_process';
 import {
@@ -20,6 +20,10 @@ import {
 import { join } from 'node:path';
 import { bundledPackages } from './bundled-packages.mjs';
 
+// npm only warns about `engines`, and the build would then fail with an obscure error.
+if (Number.parseInt(process.versions.node, 10) < 26)
+  fail(`Node.js 26 or newer is required, and this is ${process.version}; install it, and try again`);
+
 const root = join(import.meta.dirname, '..', '..');
 const modules = join(root, 'node_modules');
 const { env } = process;
@@ -29,7 +33,7 @@ if (process.argv[2] === 'start') {
   if (!isNewerThanLockFile('.package-lock.json') && !isNewerThanLockFile('.for-start')) installForStart();
 } else if (env.npm_package_resolved !== undefined) {
   // npm sets that variable when it packs or installs this package, but not for `npm ci` in its own folder.
-  if (!existsSync(join(modules, 'esbuild'))) installForBuild([]);
+  if (!existsSync(join(modules, 'esbuild'))) installForBuild();
   await import('./build.mjs');
   unlinkOwnFolderFromClone();
 }
@@ -39,32 +43,28 @@ function isNewerThanLockFile(marker) {
   return installedAt > statSync(join(root, 'package-lock.json')).mtimeMs;
 }
 
-/** Also installs the `node` package, unless the system's Node.js is new enough. */
 function installForStart() {
-  // After a pull, this may be running on that package's binary, which is deleted with the old node_modules.
-  const needsNode = process.execPath.startsWith(modules) || Number.parseInt(process.versions.node, 10) < 26;
-  process.stderr.write(`installing the build dependencies${needsNode ? ' and Node.js' : ''} into node_modules\n`);
-  installForBuild(needsNode ? ['node'] : []);
+  process.stderr.write('installing the build dependencies into node_modules\n');
+  installForBuild();
   writeFileSync(join(modules, '.for-start'), '');
 }
 
-/** Installs the bundled packages, esbuild and `tools` at their locked versions. Only `tools` may run install scripts. */
-function installForBuild(tools) {
+/** Installs the bundled packages and esbuild at their locked versions, without running their install scripts. */
+function installForBuild() {
   // On Windows, npm is a .cmd file that needs a shell (Node.js manual, "Child process"), and drills cannot run anyway.
   if (process.platform === 'win32') {
     fail('native Windows is not supported. Run "wsl --install", then install Node.js and paws-top inside WSL.');
   }
 
   const { devDependencies, allowScripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  const names = [...bundledPackages, 'esbuild', ...tools];
+  const names = [...bundledPackages, 'esbuild'];
   const dependencies = Object.fromEntries(names.map((name) => [name, devDependencies[name]]));
   const folder = mkdtempSync(join(root, '.build-'));
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
 
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ dependencies, allowScripts }));
   copyFileSync(join(root, 'package-lock.json'), join(folder, 'package-lock.json'));
-  runNpm(folder, ['install', '--ignore-scripts']);
-  if (tools.length > 0) runNpm(folder, ['rebuild', ...tools]);
+  runNpmInstall(folder);
 
   rmSync(modules, { recursive: true, force: true });
   // With npm's marker file in place, `npm test` would assume that everything is installed.
@@ -72,16 +72,18 @@ function installForBuild(tools) {
   renameSync(join(folder, 'node_modules'), modules);
 }
 
-function runNpm(cwd, args) {
+function runNpmInstall(cwd) {
   // The npm that runs this script passes its own flags on through the environment.
   const overrides = ['--global=false', '--dry-run=false'];
-  // Warnings are hidden: on an old Node.js, npm reports EBADENGINE for packages that will run on the new one.
   const quiet = ['--loglevel=error', '--no-audit', '--no-fund'];
   const stdio = ['ignore', 'ignore', 'inherit'];
-  const { error, status, signal } = spawnSync('npm', [...args, ...overrides, ...quiet], { cwd, stdio });
+  const { error, status, signal } = spawnSync('npm', ['install', '--ignore-scripts', ...overrides, ...quiet], {
+    cwd,
+    stdio,
+  });
   if (status === 0) return;
 
-  const reason = error?.message ?? `npm ${args[0]} ended with ${status ?? signal}; see its messages above`;
+  const reason = error?.message ?? `npm install ended with ${status ?? signal}; see its messages above`;
   fail(`cannot install the build dependencies: ${reason}`);
 }
 

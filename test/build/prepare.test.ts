@@ -39,3 +39,14 @@ test('a failure of npm is reported without a stack trace', async () => {
   expect(stderr).toContain('ENOENT');
   expect(stderr).not.toMatch(stackFrame);
 });
+
+test.each([
+  ['npm start', ['start'], {}],
+  ['a global installation', [], { npm_package_resolved: 'clone' }],
+  ['npm ci', [], {}],
+])('on an older Node.js, %s names the version that is required', async (_name, args, env) => {
+  const asOlder = "--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'24.1.0'})";
+  const { code, stderr } = await prepare([asOlder, script, ...args], env);
+  expect(code).toBe(1);
+  expect(stderr).toMatch(/^paws-top: Node\.js 26 or newer is required, .*\n$/);
+});

@@ -33,7 +33,7 @@ export type Workspace = {
 export const installTimeout = { timeout: 600_000 };
 
 const root = join(import.meta.dirname, '..', '..');
-const testTools = /^(@(biomejs|grafana|lydell|types|xterm)\/|(dejavu-fonts-ttf|knip|node|typescript|vitest)$)/;
+const testTools = /^(@(biomejs|grafana|lydell|types|xterm)\/|(dejavu-fonts-ttf|knip|typescript|vitest)$)/;
 
 const git = (cwd: string, ...args: string[]): string => execFileSync('git', args, { cwd, encoding: 'utf8' });
 

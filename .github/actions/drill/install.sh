@@ -3,16 +3,16 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
-if ! command -v node > /dev/null; then
-  echo '::error::cannot install paws-top: node is not on the PATH; run actions/setup-node first'
+if ! node --eval 'process.exit(parseInt(process.versions.node, 10) >= 26 ? 0 : 1)'; then
+  echo '::error::cannot install paws-top: it needs Node.js 26 or newer; first run actions/setup-node with "node-version: 26"'
   exit 1
 fi
 
-# If the job's Node.js is too old, this installs one for paws-top alone. The job's own commands keep theirs.
 node source/build/prepare.mjs start
-node=$(PATH="$PWD/node_modules/.bin:$PATH" node --print process.execPath)
-"$node" source/build/build.mjs
+node source/build/build.mjs
 
+# A later step of the job may select another Node.js.
+node=$(node --print process.execPath)
 bin=$(mktemp -d "$RUNNER_TEMP/paws-top-bin.XXXXXX")
 printf '#!/bin/bash\nexec %q -- %q "$@"\n' "$node" "$PWD/dist/cli.js" > "$bin/paws-top"
 chmod +x "$bin/paws-top"

@@ -1,4 +1,4 @@
-/** Runs the drills that the action's inputs select, writes the job summary, and exits with the drill's code. Must run on Node.js 20. */
+/** Runs the drills that the action's inputs select, writes the job summary, and exits with the drill's code. */
 import { spawn } from 'node:child_process';
 import { appendFileSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
