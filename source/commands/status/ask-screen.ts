@@ -1,6 +1,7 @@
 /**
  * `status` asks the open screens and `metrics` processes to check the stack for it, because they are already connected.
- * Each listens on a Unix socket. Nothing is stored, so one that has ended or is suspended leaves no stale report behind.
+ * `--line` only asks what they show. Each listens on a Unix socket. Nothing is stored, so one that has ended or is
+ * suspended leaves no stale report behind.
  */
 
 import { once } from 'node:events';

@@ -1,4 +1,4 @@
-/** Checks the stack for `status`, in a process that already watches it. The client is in ask-screen.ts. */
+/** Answers `status` in a process that already watches the stack. The client is in ask-screen.ts. */
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
@@ -8,6 +8,7 @@ import { screenSocketDir } from '../../base/cache-dir.ts';
 import { debug, ignoreError } from '../../base/debug.ts';
 import { setComposeFlags } from '../../config/startup.ts';
 import { hasJournalEntries } from '../../journal/leftovers.ts';
+import type { Report } from '../../model/report.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { shareTypedPasswords } from '../../systems/find/typed-passwords.ts';
 import { describeReportSettings, type ReportFlags, type ReportQuestion, signOfLifeMs } from './ask-screen.ts';
@@ -23,6 +24,10 @@ type Options = {
 
 /** The size of `sun_path` on macOS (unix(4)). A longer path may be cut off silently. */
 const maxSocketPathBytes = 103;
+/** That of an unattended screen. A longer `--interval` is the screen's choice, and must not age another command's answer. */
+const maxIntervalMs = 5_000;
+/** The time that a poll may take on top of the interval. */
+const pollDurationMs = 500;
 const absenceCodes: readonly string[] = ['engine.nothing-to-watch', 'containers.project-stopped'];
 
 /** Answers `status` until the process exits. Rejects if the socket cannot be created. */
@@ -85,8 +90,20 @@ async function findObstacle(question: ReportQuestion, { monitor, flags, env, sel
   return findDifferentInput(containers, { env, folder: process.cwd() }, question);
 }
 
+/** Returns the report that the screen shows, unless its polls have stalled, or it has yet to inspect the stack. */
+function readShownReport({ store, readPlatform }: Options['monitor']): Report | null {
+  const view = store.get();
+  // A monitor that has stopped keeps its last view.
+  if (view === null || view.awaitsInspection || readPlatform() === null) return null;
+  const ageMs = Date.now() - view.snapshot.at;
+  const isCurrent = ageMs >= 0 && ageMs <= Math.min(view.snapshot.intervalMs, maxIntervalMs) + pollDurationMs;
+  return isCurrent ? view.report : null;
+}
+
 async function makeAnswer(question: ReportQuestion, { monitor }: Options): Promise<FormattedReport | null> {
-  const report = await monitor.makeFreshReport({ isReadOnly: question.isReadOnly });
+  // A prompt or a status bar asks every few seconds, which must cost the stack nothing.
+  const shown = question.format.isOneLine && !question.needsOk ? readShownReport(monitor) : null;
+  const report = shown ?? (await monitor.makeFreshReport({ isReadOnly: question.isReadOnly }));
   // `status` gives a slow member or engine more time than a screen does.
   if (report === null || report.verdict.level === 'unknown') return null;
   if (question.needsOk && (report.verdict.level !== 'ok' || report.verdict.reasons.length > 0)) return null;

@@ -12,13 +12,17 @@ import { statusFlags } from '../../../source/commands/status/declaration.ts';
 import { findDifferentInput } from '../../../source/commands/status/same-input.ts';
 import { shareReports } from '../../../source/commands/status/share-report.ts';
 import type { Report } from '../../../source/model/report.ts';
+import type { StackView } from '../../../source/model/view.ts';
 import type { Monitor } from '../../../source/monitor/types.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 import { answer, names, watch } from '../../monitor/redis-monitor.ts';
 
 const defaults = readFlags({ ...globalFlags, ...statusFlags });
 type Flags = Partial<typeof defaults>;
-const line = { json: false, isOneLine: true, color: false, width: 100 };
+const format = { json: false, color: false, width: 100 };
+
+// Each screen removes its socket when the process exits.
+process.setMaxListeners(30);
 
 let folder: string;
 let env: NodeJS.ProcessEnv;
@@ -39,13 +43,17 @@ async function openScreen(flags: Flags = {}) {
 /** A busy machine can make a screen look suspended, so a test that expects an answer asks again. */
 const patience = { timeout: 20_000 };
 const ask = (flags: Flags = {}, variables = {}) =>
-  askOpenScreens({ ...defaults, ...flags }, { ...env, ...variables }, line);
+  askOpenScreens({ ...defaults, ...flags }, { ...env, ...variables }, { ...format, isOneLine: flags.line === true });
+const withLevel = (report: Report, level: 'down' | 'unknown'): Report => ({
+  ...report,
+  verdict: { level, reasons: [] },
+});
 
 test('a screen answers from another terminal, and passes on --read-only', async () => {
   const { makeFreshReport } = await openScreen();
   await expect
     .poll(() => ask({ readOnly: true }, { TMUX_PANE: '%3' }), patience)
-    .toEqual({ text: 'OK paws\n', exitCode: 0 });
+    .toEqual({ text: expect.stringMatching(/^OK +paws/), exitCode: 0 });
   expect(makeFreshReport).toHaveBeenLastCalledWith({ isReadOnly: true });
 });
 
@@ -59,18 +67,59 @@ test.each<[string, Flags, Flags, NodeJS.ProcessEnv]>([
 ])('status with %s gets no answer', async (_name, screenFlags, flags, variables) => {
   const { makeFreshReport } = await openScreen(screenFlags);
   expect(await ask(flags, variables)).toBeNull();
+  expect(await ask({ ...flags, line: true }, variables)).toBeNull();
   expect(makeFreshReport).not.toHaveBeenCalled();
 });
 
 test("the answer is the fresh report and not the screen's, but neither an unknown one nor a failed wait", async () => {
   const { monitor, makeFreshReport } = await openScreen();
   const shown = monitor.store.get()?.report as Report;
-  const withLevel = (level: 'down' | 'unknown'): Report => ({ ...shown, verdict: { level, reasons: [] } });
-  makeFreshReport.mockResolvedValue(withLevel('down'));
-  await expect.poll(() => ask(), patience).toEqual({ text: 'DOWN paws\n', exitCode: 2 });
+  makeFreshReport.mockResolvedValue(withLevel(shown, 'down'));
+  await expect.poll(() => ask(), patience).toEqual({ text: expect.stringMatching(/^DOWN +paws/), exitCode: 2 });
   expect(await ask({ wait: true })).toBeNull();
-  makeFreshReport.mockResolvedValue(withLevel('unknown'));
+  makeFreshReport.mockResolvedValue(withLevel(shown, 'unknown'));
   expect(await ask()).toBeNull();
+});
+
+/** Opens a screen that shows OK, although a new check would find the stack down. */
+async function openOutdatedScreen(ageMs: number, { intervalMs = 1_000, awaitsInspection = false } = {}) {
+  const { monitor, makeFreshReport } = await openScreen();
+  const view = monitor.store.get() as StackView;
+  makeFreshReport.mockResolvedValue(withLevel(view.report, 'down'));
+  vi.useFakeTimers({ toFake: ['Date'], now: view.snapshot.at + ageMs });
+  onTestFinished(() => void vi.useRealTimers());
+  vi.spyOn(monitor.store, 'get').mockReturnValue({
+    ...view,
+    awaitsInspection,
+    snapshot: { ...view.snapshot, intervalMs },
+  });
+  return { monitor, makeFreshReport };
+}
+
+test.each([
+  ['in use', 1_200, 1_000],
+  ['unattended', 5_200, 5_000],
+])('--line prints what a screen that is %s shows, and checks nothing', async (_name, ageMs, intervalMs) => {
+  const { makeFreshReport } = await openOutdatedScreen(ageMs, { intervalMs });
+  await expect.poll(() => ask({ line: true }), patience).toEqual({ text: 'OK paws\n', exitCode: 0 });
+  expect(makeFreshReport).not.toHaveBeenCalled();
+});
+
+test.each<[string, ...Parameters<typeof openOutdatedScreen>]>([
+  ['has missed a poll', 2_000, {}],
+  ['polls once a minute', 6_000, { intervalMs: 60_000 }],
+  ['polled before the clock was set back', -60_000, {}],
+  ['has not inspected the stack yet', 0, { awaitsInspection: true }],
+])('--line has the stack checked if the screen %s', async (_name, ...state) => {
+  await openOutdatedScreen(...state);
+  await expect.poll(() => ask({ line: true }), patience).toEqual({ text: 'DOWN paws\n', exitCode: 2 });
+});
+
+test('what the screen shows ends no wait, and is not printed once the screen has stopped watching', async () => {
+  const { monitor } = await openOutdatedScreen(0);
+  expect(await ask({ line: true, wait: true })).toBeNull();
+  await monitor.stop();
+  await expect.poll(() => ask({ line: true }), patience).toEqual({ text: 'DOWN paws\n', exitCode: 2 });
 });
 
 test('a screen that stays silent is given up', async () => {
