@@ -6,7 +6,7 @@ const names = [
   'screen',
   'overview',
   'services',
-  'exec',
+  'daily',
   'total',
   'memory',
   'compare',
