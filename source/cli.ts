@@ -206,10 +206,10 @@ function createDependencies(flags: StartFlags, { args, userCommand }: ParsedArgu
     program,
     version,
     isInteractive,
-    openMonitor: (isContinuous, project = flags.project) =>
+    openMonitor: (isContinuous, project = flags.project, known) =>
       loadMonitor(
         { ...flags, project },
-        { followsProject: true, ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }) },
+        { followsProject: true, known, ...(isContinuous ? { isContinuous } : { timeoutMs: reportTimeoutMs }) },
       ),
     openDrillMonitor: (project, scope) => openDrillMonitor({ ...flags, ...scope, project: project ?? flags.project }),
     stdout: {

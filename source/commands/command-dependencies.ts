@@ -4,6 +4,7 @@ import type { Monitor } from '../monitor/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
 import type { StartFlags } from './flags.ts';
+import type { KnownStack } from './open-monitor.ts';
 
 export type CommandDependencies<OwnFlags = unknown> = {
   readonly flags: StartFlags &
@@ -23,7 +24,7 @@ export type CommandDependencies<OwnFlags = unknown> = {
   /** Whether both the input and the output are a terminal. */
   readonly isInteractive: boolean;
   /** Creates a monitor without starting it. With `isContinuous`, it also subscribes to the systems' notifications. */
-  readonly openMonitor: (isContinuous: boolean, project?: string) => Promise<Monitor>;
+  readonly openMonitor: (isContinuous: boolean, project?: string, known?: KnownStack) => Promise<Monitor>;
   /** Creates and starts a fast-polling monitor for `project`, or by default for the project that the flags select. */
   readonly openDrillMonitor: (project?: string, scope?: StackScope) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {

@@ -6,6 +6,7 @@ import { readComposeFlags } from '../config/startup.ts';
 import type { StackScope } from '../drills/plan/scope.ts';
 import type { CleanupOrigin } from '../journal/cleanups.ts';
 import { hasJournalEntries } from '../journal/leftovers.ts';
+import type { DiscoveredStack } from '../model/access.ts';
 import type { HeartbeatOptions } from '../monitor/heartbeat.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { Monitor, MonitorOptions } from '../monitor/types.ts';
@@ -17,7 +18,11 @@ import type { createOtherFolderFinder } from '../systems/find/select-stack.ts';
 import type { GlobalFlags } from './flags.ts';
 import { outliveInternalErrors } from './outlive-errors.ts';
 
+/** What a command has just read. A monitor that is given this only polls the members. */
+export type KnownStack = { readonly platform: Platform; readonly discovered: DiscoveredStack };
+
 export type OpenMonitorOptions = {
+  readonly known?: KnownStack | undefined;
   /** Timeout for one probe of a member, ms. By default it is derived from the poll interval. */
   readonly timeoutMs?: number;
   /** True for continuous monitoring, which also subscribes to the systems' notifications and attributes events to drills. */
@@ -80,6 +85,7 @@ export function openMonitor({
   followsProject = false,
   checksFolder = false,
   sharesReports = false,
+  known,
   program,
 }: OpenMonitorOptions & {
   readonly flags: Pick<GlobalFlags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly'> & {
@@ -107,11 +113,11 @@ export function openMonitor({
   const monitor = createMonitor({
     async connect() {
       const { connectPlatform } = await import('../platform/connect.ts');
-      const platform = await connectPlatform({ host, env });
+      const platform = known?.platform ?? (await connectPlatform({ host, env }));
       engineAddress = platform.address;
       return platform;
     },
-    discover,
+    discover: known === undefined ? discover : async () => known.discovered,
     followsProject,
     cluster: flags.cluster ?? null,
     keepsMetrics,

@@ -69,6 +69,16 @@ export async function omitUninspected<P extends Platform>(platform: P, project: 
   return { ...platform, omitted, list };
 }
 
+/**
+ * For a command that reads a stack once: lends its connection to a reader, which then gets the containers that the
+ * command has just listed instead of inspecting each again. The command still closes the connection.
+ */
+export const lendWithListing = (platform: Platform, listed: readonly ListedContainer[]): Platform => ({
+  ...platform,
+  listAll: async () => listed,
+  close() {},
+});
+
 /** Returns the containers of a Compose service that `list` leaves out. */
 export const listOmitted = ({ omitted = [] }: Platform, service: string): readonly UninspectedContainer[] =>
   omitted.filter(({ container, origin }) => container.service === service && !origin.isOneOff);

@@ -3,8 +3,12 @@ import { buildClientCommand, listServers, selectLeader } from '../../actions/con
 import { runProgram } from '../../actions/console-session.ts';
 import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
+import type { Member } from '../../base/topology.ts';
+import type { DiscoveredStack, MemberAccess } from '../../model/access.ts';
 import type { StackState } from '../../model/view.ts';
+import { lendWithListing } from '../../platform/listing.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
+import { systems } from '../../systems/systems.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { runUntilAborted } from '../until-aborted.ts';
 import { hasTerminal, type OpenStack, withStack } from './open-stack.ts';
@@ -45,7 +49,8 @@ export const createClientCommand =
 /** The members are polled only if there is a choice. */
 async function findLeader(context: CommandDependencies, { platform, all, project }: OpenStack, program: string) {
   const { cluster } = context.flags;
-  const { access } = await runStackDiscovery(platform, all, { project, ignoresComposeFiles: true });
+  const stack = await runStackDiscovery(platform, all, { project, ignoresComposeFiles: true });
+  const { access } = stack;
   const servers = await listServers(access, program);
   const [only] = servers;
   if (only === undefined)
@@ -55,9 +60,25 @@ async function findLeader(context: CommandDependencies, { platform, all, project
     );
   if (servers.length === 1 && cluster === undefined) return { server: only, access };
 
-  const monitor = await context.openMonitor(false, project ?? undefined);
+  // `--cluster` may name a cluster of any system.
+  const discovered = cluster === undefined ? keepVoters(stack, servers) : stack;
+  const known = { platform: lendWithListing(platform, all), discovered };
+  const monitor = await context.openMonitor(false, project ?? undefined, known);
+  monitor.sampleOnly(new Set());
   await monitor.refresh();
   const state: StackState | null = monitor.store.get();
   await monitor.stop();
   return { server: await selectLeader(servers, state), access };
+}
+
+/** Keeps the members that have a say in which server leads: the servers themselves, and their electors. */
+export function keepVoters(stack: DiscoveredStack, servers: readonly MemberAccess[]): DiscoveredStack {
+  function isVoter({ system }: Member): boolean {
+    const { purpose } = systems[system];
+    const subject = purpose.kind === 'elector' ? purpose.of : system;
+    return servers.some(({ member }) => member.system === subject);
+  }
+
+  const topology = { ...stack.topology, members: stack.topology.members.filter(isVoter) };
+  return { ...stack, topology, access: stack.access.filter(({ member }) => isVoter(member)) };
 }

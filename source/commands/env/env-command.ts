@@ -4,11 +4,13 @@ import { StackError } from '../../base/errors.ts';
 import { loadSystemOperations } from '../../changes/operable-systems.ts';
 import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
+import type { Monitor } from '../../monitor/types.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
+import { systemNames } from '../../systems/by-system.ts';
 import type { ClientEnvironment } from '../../systems/clients/connection-strings.ts';
+import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import { filterConnectionsByCluster } from '../cluster-connections.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
-import { openConsoleDependencies } from '../console-dependencies.ts';
 import { conflictingFlagsError } from '../flags.ts';
 import { announceProject } from '../target/announce.ts';
 import { withStackToChange } from '../target/select.ts';
@@ -34,9 +36,8 @@ export async function envCommand(dependencies: CommandDependencies<EnvFlags>): P
 /** Names the selected stack, and returns how a client connects to it. @throws StackError */
 export async function readStackEnvironment(given: CommandDependencies, purpose: string) {
   const dependencies = await withStackToChange(given);
-  const state = await pollOnce(dependencies, purpose);
-  announceProject(dependencies.stderr, state.snapshot.stack);
-  const environment = await readEnvironment(dependencies, state);
+  const monitor = await dependencies.openMonitor(false);
+  const { state, ...environment } = await readEnvironment(dependencies, monitor, purpose).finally(monitor.stop);
   const misrouted = state.report.verdict.reasons.filter(({ code }) => code === 'containers.port-misrouted');
   const notes = [...misrouted.map(({ text }) => text), ...environment.notes];
   if (Object.keys(environment.variables).length > 0) return { ...environment, notes, state };
@@ -44,31 +45,26 @@ export async function readStackEnvironment(given: CommandDependencies, purpose: 
   throw new StackError('unreachable.no-client-address', `cannot ${purpose}: ${why}`);
 }
 
-async function pollOnce({ openMonitor }: CommandDependencies, purpose: string): Promise<StackState> {
-  const monitor = await openMonitor(false);
+async function readEnvironment(
+  { flags, stderr }: CommandDependencies,
+  monitor: Monitor,
+  purpose: string,
+): Promise<ClientEnvironment & { readonly isLocal: boolean; readonly state: StackState }> {
   await monitor.refresh();
   const state = monitor.store.get();
-  await monitor.stop();
-
+  const { platform = null, details = [] } = monitor.readPlatform() ?? {};
   if (state !== null) assertValidProjectFiles(state.snapshot);
-  if (state !== null && hasMonitoredTargets(state.snapshot)) return state;
-  throw new StackError('no-engine.no-stack', `cannot ${purpose}: ${describeMissingStack(state?.snapshot)}`);
-}
+  if (state === null || platform === null || !hasMonitoredTargets(state.snapshot))
+    throw new StackError('no-engine.no-stack', `cannot ${purpose}: ${describeMissingStack(state?.snapshot)}`);
+  announceProject(stderr, state.snapshot.stack);
 
-async function readEnvironment(
-  { flags, env, program }: CommandDependencies,
-  state: StackState,
-): Promise<ClientEnvironment & { readonly isLocal: boolean }> {
-  const project = () => flags.project ?? state.snapshot.stack;
-  const { platform, discover } = await openConsoleDependencies({
-    program,
-    host: flags.host ?? null,
-    env,
-    project,
-  });
-  const [members, systems] = await Promise.all([discover().then(addUsedDatabases), loadSystemOperations()]).finally(
-    () => platform.close(),
-  );
+  const project = flags.project ?? state.snapshot.stack;
+  // Without one container's details, the wrong server or database could be chosen. `list` tries again, and then fails.
+  const containers = state.snapshot.uninspected === undefined ? details : await platform.list(project);
+  // On the monitor's connection, discovery reuses all that it has read for the monitor.
+  const discovered = await runStackDiscovery(platform, containers, { project });
+  const members = await addUsedDatabases({ access: discovered.access, containers });
   const access = filterConnectionsByCluster(flags.cluster ?? null, members.access, state);
-  return { ...buildClientEnvironment(systems, { ...members, access }, state.report), isLocal: platform.local };
+  const systems = await loadSystemOperations(systemNames.filter((name) => state.snapshot[name]));
+  return { ...buildClientEnvironment(systems, { ...members, access }, state.report), isLocal: platform.local, state };
 }

@@ -10,7 +10,12 @@ import {
   toLogOrigin,
 } from '../../logs/source-names.ts';
 import type { LogSource } from '../../logs/types.ts';
-import { createInspectionError, listAllContainersOn, selectUninspected } from '../../platform/listing.ts';
+import {
+  createInspectionError,
+  lendWithListing,
+  listAllContainersOn,
+  selectUninspected,
+} from '../../platform/listing.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { describeFailedInspection, isInspected } from '../../platform/platform.ts';
 import { selectStack } from '../../systems/find/select-stack.ts';
@@ -30,7 +35,7 @@ export type LogsCommandOptions = {
 };
 
 /** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
-export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
+export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions, follows = true) {
   const platform = await connect();
   const all = await listAllContainersOn(platform, flags.project);
   const { name } = await selectStack(all, { purpose: 'watch', project: flags.project ?? null, env: process.env });
@@ -58,7 +63,8 @@ export async function resolveLogSelection({ flags, services, connect }: LogsComm
     /** Container names of the selected services. */
     containers: available.filter((origin) => isLogSourceSelected(origin, wanted)).map(({ container }) => container),
     project: name,
-    connect: reuseFirstConnection(platform, connect),
+    // A reader that follows must list the containers after it has subscribed to their events, or it could miss one.
+    connect: reuseFirstConnection(follows ? platform : lendWithListing(platform, all), connect),
   };
 }
 

@@ -92,7 +92,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   }
 
   async function fromEngine(): Promise<LogReadHandle> {
-    const selection = await resolveLogSelection(options);
+    const selection = await resolveLogSelection(options, flags.follow);
     return readLiveLogs({ ...common, ...selection, follow: flags.follow });
   }
 

@@ -2,7 +2,9 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { pollUntilTrue } from '../../../source/base/wait.ts';
@@ -219,8 +221,12 @@ test('redis-cli follows the master, and does not choose between independent serv
 
   await project.exec('a', 'redis-cli', 'replicaof', 'b', '6379');
   await waitUntil('a follows', async () => (await project.exec('a', 'redis-cli', 'role')).includes('connected'));
-  expect(await paws(['redis-cli', 'set', 'key', '1'])).toMatchObject({ code: 0, stdout: 'OK\n' });
+  const log = join(project.folder, 'debug.log');
+  expect(await paws(['redis-cli', `--debug=${log}`, 'set', 'key', '1'])).toMatchObject({ code: 0, stdout: 'OK\n' });
   expect(await project.exec('b', 'redis-cli', 'get', 'key')).toBe('1');
+  // The poll for the master reuses the command's connection, containers and discovery.
+  const steps = readFileSync(log, 'utf8').match(/GET \/info|GET \/containers\/json|search for members/g);
+  expect(steps).toEqual(['GET /info', 'GET /containers/json', 'search for members']);
 });
 
 test('psql and env use the database that the application is connected to', { timeout }, async () => {

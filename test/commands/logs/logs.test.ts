@@ -48,6 +48,7 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
   );
   return {
     connect: engine.connect,
+    calls: engine.calls,
     requests,
     /** Appends a line to a service's log and sends it to its followers. */
     append(service: string, line: FakeLogLine) {
@@ -113,6 +114,12 @@ test('the lines of all services are sorted by time and prefixed with the service
       '',
     ].join('\n'),
   );
+});
+
+test('without following, the containers are listed only once', async () => {
+  const { connect, calls } = engineWith(two);
+  expect(await run(connect).code).toBe(0);
+  expect(calls).toEqual({ connect: 1, list: 1, inspect: 0 });
 });
 
 test('--level keeps multi-line entries together and treats a line without a level as info', async () => {
