@@ -219,7 +219,10 @@ class StackInspection {
       if (local !== null) return toGauge(local);
 
       // An exec is expensive for the engine, so it is used only where a full disk would matter most.
-      if (!isLeader && !context.hasKnownProblem(system, name)) return null;
+      if (!isLeader && !context.hasKnownProblem(system, name)) {
+        context.unchecked.add("the disks of healthy members that do not lead: that needs root on the engine's machine");
+        return null;
+      }
       const readSpace = () => runDf(platform, details, directory);
       return toGauge(await this.#cachedDisks([system, name], this.#options.now(), readSpace, hasRoom));
     };

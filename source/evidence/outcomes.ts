@@ -202,7 +202,7 @@ export class OutcomeWatch {
     }
     for (const { kind, member, isOngoing, isUnresolved, outcome } of rows) {
       if (kind === 'read-only' && isUnresolved && outcome?.result === 'unknown' && this.#hasKeptRejecting(member))
-        failures.set(`the writes that ${member} has rejected`, 'nothing shows whether they reached the primary');
+        failures.set(`the writes that ${member ?? 'a replica'} has rejected`, 'nothing shows whether they reached the primary');
       if (isOngoing && outcome?.result === 'typed')
         failures.set(`the errors that a console keeps causing on ${member}`, 'it may be running a script that fails');
     }
@@ -219,15 +219,20 @@ export class OutcomeWatch {
   #listCommandDoubts(): readonly Finding[] {
     const doubts = [...this.#commands].map(([member, { series }]) => {
       const refusals = this.#noteRefusals(member, series);
-      const ongoing = judgeKeyErrors(member, series, this.#judgedAt());
-      if (refusals === null && ongoing === null) return null;
+      const keyErrors = this.#judgeKeyErrors(member, series);
+      if (refusals === null && keyErrors === null) return null;
 
       const rows = this.listRows().filter((row) => isOfCountingServer(row) && (row.member ?? member) === member);
       if (rows.some((row) => row.kind === 'privilege' && isFailure(row))) return null;
       const isJudged = (row: ErrorRow): boolean => isFailure(row) || (row.isOngoing && row.log !== null);
-      return rows.some((row) => isAboutKey(row.text) && isJudged(row)) ? refusals : (ongoing ?? refusals);
+      return rows.some((row) => isAboutKey(row.text) && isJudged(row)) ? refusals : (keyErrors ?? refusals);
     });
     return doubts.filter((doubt) => doubt !== null);
+  }
+
+  #judgeKeyErrors(member: string, series: CommandSeries): Finding | null {
+    const since = Math.max(this.#collector.recoveredAt, this.#findChangedAt(this.#listRunningClients()));
+    return judgeKeyErrors(member, series, { since, now: this.#judgedAt() });
   }
 
   #noteRefusals(member: string, series: CommandSeries): Finding | null {
@@ -236,9 +241,11 @@ export class OutcomeWatch {
 
   /** Whether the next samples may show that the refused commands work again. */
   #mayDisproveRefusals(member: string, series: CommandSeries): boolean {
-    return (
-      series.failure === null && !hasWaitedForSuccess(series.samples) && this.#noteRefusals(member, series) !== null
-    );
+    return series.failure === null && !hasWaitedForSuccess(series.samples) && this.#hasDoubt(member, series);
+  }
+
+  #hasDoubt(member: string, series: CommandSeries): boolean {
+    return (this.#noteRefusals(member, series) ?? this.#judgeKeyErrors(member, series)) !== null;
   }
 
   /** Whether a standby has rejected writes for longer than a client needs to find the primary by trying each server. */
@@ -388,7 +395,8 @@ export class OutcomeWatch {
     const client = loggedBy ?? clients.find(({ details }) => hasAddress(details, address))?.name ?? null;
     const history = samples.length === 0 ? [] : (series?.history ?? []);
     const isOngoing = !this.#stopped.has(group);
-    return { group, client, clients, samples, history, isOngoing, isSampled: series?.failure === null };
+    const isSkipped = series === undefined && group.origin.side === 'server';
+    return { group, client, clients, samples, history, isOngoing, isSampled: series?.failure === null, isSkipped };
   }
 
   #isStatementOpen(group: ErrorGroup): boolean {
@@ -493,7 +501,7 @@ export class OutcomeWatch {
       const isFailing =
         hasFailingClient ||
         findFailingCommands(name, listHistoryWithoutProbes(watched.series), this.#now()).length > 0 ||
-        this.#noteRefusals(name, watched.series) !== null;
+        this.#hasDoubt(name, watched.series);
       // Without new errors, only an open outcome or the end of a failure is worth a sample.
       if ((total === watched.total && !isOpen && !isFailing) || !this.#isDue(watched.series, isOpen)) return;
       watched.total = total;

@@ -27,14 +27,23 @@ export const saveRecovery = (container: Container, succeededAt: number): Promise
 export const hasRecovered = (container: Container, failedAt: number): boolean =>
   (recoveries.read(container)?.succeededAt ?? 0) > failedAt;
 
+/** `subject` may quote a statement, so only its hash is saved. */
+const toKey = (server: Container, subject: string): string =>
+  createHash('sha256').update(`${server.id} ${server.startedAt} ${subject}`).digest('hex');
+
+/** Returns a test for the subjects whose counters a command has saved; null if there are none. */
+export function findSavedSubjects(server: Container): ((subject: string) => boolean) | null {
+  const saved = savedSeries.read(server) ?? [];
+  return saved.length === 0 ? null : (subject) => saved.map(({ key }) => key).includes(toKey(server, subject));
+}
+
 /** The counters of one run of a server. A success shows only in their difference from earlier ones. */
 export class SavedCounters<Reading> extends Series<Reading> {
   readonly #server: Container;
   readonly #key: string;
 
-  /** `subject` may quote a statement, so only its hash is saved. */
   constructor(server: Container, subject: string) {
-    const key = createHash('sha256').update(`${server.id} ${server.startedAt} ${subject}`).digest('hex');
+    const key = toKey(server, subject);
     const saved = savedSeries.read(server)?.find((series) => series.key === key);
     super(saved?.history as Series<Reading>['history'] | undefined);
     this.#server = server;

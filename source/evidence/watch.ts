@@ -127,6 +127,8 @@ export class ClientWatch {
       ...this.#collector.listUnchecked(),
       ...this.#outcomes.listUnchecked(errors),
       ...this.#services.observer.listUnchecked(),
+      ...this.#services.observer.listLimits(),
+      ...this.#collector.listLimits(),
     ];
     const services = this.#services.observer.list();
     const hasFailedRead = this.#collector.listUnchecked().length > 0 || this.#services.observer.hasFailedRead();

@@ -27,8 +27,11 @@ export type WatchedListeners = Listeners & {
 
 type Condition = (listeners: Listeners) => boolean;
 
-/** The pause between reads: `undecided` while a queue may be stalled, and at least `traffic` after new connections. */
-const pauseMs = { undecided: 500, traffic: 1_900 };
+/**
+ * The pause between reads: `undecided` while a queue may be stalled, at least `traffic` after new connections, and at
+ * least `probe` after a test connection that was accepted.
+ */
+const pauseMs = { undecided: 500, traffic: 1_900, probe: 30_000 };
 /** Limits the first read's wait, because under load there may always be some queue that is still undecided. */
 const maxWaitMs = stallMs.unaccepted + pauseMs.undecided;
 /** The CPU share that suggests a busy loop. A loop reaches it even on a loaded machine; a file watcher usually does not. */
@@ -44,6 +47,10 @@ export class SocketWatch {
   closedAt: number | null = null;
   /** The time of the first read, by the engine's clock; undefined once the container has been seen to serve. */
   unservedSince: number | undefined;
+  /** When a test connection last stood in for the sockets, by the engine's clock. It cannot show a hang. */
+  probedAt: number | null = null;
+  /** The server logs test connections as errors, so none follows one that it has accepted. Set by its log's reader. */
+  isProbeLogged = false;
   #queues = new QueueHistory();
   /** The result of the last successful `read`; null before the first. */
   #lastListeners: WatchedListeners | null = null;
@@ -92,8 +99,8 @@ export class SocketWatch {
         this.#lastListeners = null;
       }
     }
-    // A server may log each test connection, so none follows one that it has accepted.
-    if (this.isServed && this.#lastListeners !== null) return this.#lastListeners;
+    const isProbeDue = !this.isProbeLogged && now - (this.probedAt ?? 0) >= pauseMs.probe;
+    if (this.isServed && this.#lastListeners !== null && !isProbeDue) return this.#lastListeners;
 
     const expected = listExpectedPorts(container);
     if (expected.length === 0) throw this.#lastingFailure;
@@ -103,6 +110,7 @@ export class SocketWatch {
       now,
       why: this.#lastingFailure.message,
     });
+    this.probedAt = now;
     this.#noteServed(open.length > 0, now);
     this.#lastListeners = { open, loopback: [], confined: [], stalls: [] };
     return this.#lastListeners;

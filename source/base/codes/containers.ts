@@ -122,7 +122,7 @@ export const containersCodes = {
   'containers.logging-errors': {
     levels: ['ok', 'degraded', 'unknown'],
     meaning:
-      'A worker logs the same error round after round (degraded), or did so until it fell silent (unknown). Other errors that a service keeps logging are a note.',
+      'A worker or a background task logs the same error round after round (degraded), or did so until it fell silent (unknown). Other errors that a service keeps logging are a note.',
     fix: 'Correct the quoted error, or accept this code if the application expects it.',
     see: 'verdicts.md#failing-workers',
     kind: 'failing',
@@ -138,7 +138,7 @@ export const containersCodes = {
   'containers.outcome-unknown': {
     levels: ['ok', 'unknown'],
     meaning:
-      'A client keeps getting an error, or Redis has refused commands, and nothing shows whether the work gets done.',
+      'A client keeps or kept getting an error, or Redis has refused commands, and nothing shows whether the work gets done.',
     fix: 'Correct the quoted error, or accept this code if the application expects it.',
     traits: ['acceptable', 'client-failure', 'failure-note'],
   },

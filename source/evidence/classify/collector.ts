@@ -7,7 +7,7 @@
  */
 
 import { StackError } from '../../base/errors.ts';
-import { sanitizeLine } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
@@ -20,9 +20,19 @@ import { listLoggingServers, listServers } from '../../systems/advice/client-err
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { takeOwnRefusal } from '../../systems/clients/own-statements.ts';
 import { createReadQueue, LogSource, logWindowMs, type ReadLog } from '../observe/log-source.ts';
+import { findSavedSubjects } from '../recoveries.ts';
 import { ClassifiedLog } from './classified-log.ts';
-import { createErrorList, type ErrorGroup, isFailure, isRecurring, type RowState, toErrorRows } from './error-list.ts';
-import type { Occurrence } from './occurrences.ts';
+import {
+  createErrorList,
+  type ErrorGroup,
+  type ErrorOrigin,
+  identifyGroup,
+  isFailure,
+  isRecurring,
+  type RowState,
+  toErrorRows,
+} from './error-list.ts';
+import { findServerErrors, type Occurrence } from './occurrences.ts';
 import { minFailures } from './recurrence.ts';
 
 /** An error explains an exit if it was logged at most this long before. */
@@ -50,6 +60,8 @@ export class ErrorCollector {
   readonly #inTurn = createReadQueue();
   /** The logs that are searched for errors, by container name. */
   readonly #logs = new Map<string, ClassifiedLog>();
+  /** The servers' logs that `#readOlderErrors` has handled. */
+  readonly #withOlderErrors = new WeakSet<ClassifiedLog>();
   /** The other logs, which are read only on request, by container ID. */
   readonly #otherSources = new Map<string, LogSource>();
   /** The containers whose logs the screen follows. */
@@ -81,6 +93,7 @@ export class ErrorCollector {
   /** Catches up with the logs of the servers and clients. Never rejects. */
   async read(): Promise<void> {
     await Promise.all([...this.#logs.values()].map(({ source }) => source.read()));
+    await Promise.all([...this.#logs.values()].filter(({ side }) => side === 'server').map(this.#readOlderErrors));
   }
 
   /** Returns the last lines of any container of the stack. No line is fetched twice. */
@@ -148,7 +161,8 @@ export class ErrorCollector {
   }
 
   /**
-   * Returns the errors for the report. An old unresolved one stays only if it is a failure or a client's last result.
+   * Returns the errors for the report. An old unresolved one stays only if it is a failure, a client's last result,
+   * or without any sign of success.
    */
   listRows(judge: Parameters<typeof toErrorRows>[3]): readonly ErrorRow[] {
     const findState = (group: ErrorGroup): RowState => {
@@ -161,7 +175,12 @@ export class ErrorCollector {
     };
     const rows = toErrorRows(this.#listGroups(), findState, this.#now(), judge);
     return rows.filter(
-      (row) => !row.isUnresolved || row.isLastResult || isFailure(row) || this.#now() - row.lastAt < logWindowMs,
+      (row) =>
+        !row.isUnresolved ||
+        row.isLastResult ||
+        isFailure(row) ||
+        row.outcome?.isUnproven ||
+        this.#now() - row.lastAt < logWindowMs,
     );
   }
 
@@ -173,6 +192,17 @@ export class ErrorCollector {
   listUnchecked(): readonly string[] {
     const failed = [...this.#logs.values()].filter(({ source }) => source.failure !== null);
     return failed.map(({ name, source }) => sanitizeLine(`the errors in the log of ${name}: ${source.failure}`));
+  }
+
+  /** Lists the errors that cannot be seen in full, although no read has failed. */
+  listLimits(): readonly string[] {
+    const sampled = [...this.#logs.values()].filter(({ source }) => source.isSampled).map(({ name }) => name);
+    const servers = this.#snapshot === null ? [] : listLoggingServers(this.#snapshot);
+    const listed = servers.filter(({ container }) => container === '').map(({ name }) => name);
+    return [
+      ...(sampled.length === 0 ? [] : [`rare errors of ${formatList(sampled)}: a log that grows so fast is sampled`]),
+      ...(listed.length === 0 ? [] : [`errors in the log of ${formatList(listed)}: an address gives no access to it`]),
+    ].map(sanitizeLine);
   }
 
   /** Returns the error with which an init script (docker-entrypoint-initdb.d) of this member ended, if any. */
@@ -241,20 +271,44 @@ export class ErrorCollector {
   }
 
   readonly #addErrors = (log: ClassifiedLog, occurrences: readonly Occurrence[], hasUnreadPast: boolean): void => {
-    const { side, name, redact, details } = log;
     const { skewMs } = log.source;
-    const servers = this.#snapshot === null ? [] : listServers(this.#snapshot, null);
     for (const occurrence of occurrences) {
       // paws-top's own rejected logins are left out, unless the reason is a fault of the server.
       const mayBeOwn = occurrence.severity === 'FATAL' && occurrence.kind !== 'server-fault';
       if (mayBeOwn && takeOwnRefusal(occurrence.text, occurrence.at - skewMs)) continue;
 
-      const member = side === 'server' ? name : (findMemberByAddress(servers, occurrence.address)?.name ?? null);
-      const client = side === 'client' ? name : this.#nameClient(occurrence.clientAddress);
-      const origin = { side, member, client, container: details.container.name, skewMs, redact };
-      this.#list.add(origin, occurrence, { hasUnreadPast });
+      this.#list.add(this.#findOrigin(log, occurrence), occurrence, { hasUnreadPast });
     }
     this.#onNewErrors?.();
+  };
+
+  #findOrigin({ side, name, redact, details, source }: ClassifiedLog, occurrence: Occurrence): ErrorOrigin {
+    const servers = this.#snapshot === null || side === 'server' ? [] : listServers(this.#snapshot, null);
+    const member = side === 'server' ? name : (findMemberByAddress(servers, occurrence.address)?.name ?? null);
+    const client = side === 'client' ? name : this.#nameClient(occurrence.clientAddress);
+    return { side, member, client, container: details.container.name, skewMs: source.skewMs, redact };
+  }
+
+  /**
+   * Only the last minutes of a server's log are read, but time alone must not change what an error means. So this adds
+   * the older errors that an earlier command has examined, and those of a client's requests that still count as failed.
+   */
+  readonly #readOlderErrors = async (log: ClassifiedLog): Promise<void> => {
+    if (this.#withOlderErrors.has(log)) return;
+    this.#withOlderErrors.add(log);
+    const { source, details } = log;
+    const wasExamined = findSavedSubjects(details.container);
+    const failedTimes = this.listClientLogs().flatMap(({ requests }) => requests.unresolved.map(({ at }) => at));
+    if (wasExamined === null && failedTimes.every((at) => this.#now() - at < logWindowMs)) return;
+
+    const older = findServerErrors(await source.readOlder());
+    const recent = new Set(this.#listGroups().map(identifyGroup));
+    for (const last of older) {
+      const origin = this.#findOrigin(log, last);
+      const subject = identifyGroup({ origin, last });
+      const isOfRequest = failedTimes.some((at) => Math.abs(last.at - source.skewMs - at) < sameAttemptMs);
+      if (!recent.has(subject) && (isOfRequest || wasExamined?.(subject))) this.#list.add(origin, last);
+    }
   };
 
   #nameClient(address: string | undefined): string | null {

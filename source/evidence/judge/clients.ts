@@ -90,10 +90,7 @@ export function judgeClients(
   const lastErrors = errors.filter((error) => isLastFault(error, context));
   const reasons = [
     ...judged,
-    ...uncoveredSymptoms.map((symptom) => {
-      const withErrorFix = withLastCause(excuseOldInput(symptom), lastErrors, context);
-      return withLinkProblem(withErrorFix, context);
-    }),
+    ...uncoveredSymptoms.map((symptom) => withLinkProblem(withLastCause(symptom, lastErrors, context), context)),
     ...doubts,
   ];
   reasons.push(...listLastFailures(lastErrors, reasons, context));
@@ -300,16 +297,23 @@ function hasUnknownOutcome(error: ErrorRow): boolean {
   return outcome?.result === 'unknown' && error.text.trim() !== '' && (error.isOngoing || !outcome.mayBeTyped);
 }
 
-/** The level is unknown while the error goes on without any sign that it is harmless. Otherwise it is a note. */
+/** The level is unknown once the error has gone on without any sign that it is harmless. Otherwise it is a note. */
 function toDoubt(error: ErrorRow, context: ClientContext): Finding {
   const client = error.client ?? error.outcome?.client;
   const state = error.isOngoing
     ? `keeps getting an error; ${error.outcome?.text}`
     : 'has had the same error several times, and nothing shows whether its work gets done';
-  const text = `${client ?? `a client of ${error.member}`} ${state}`;
+  const subject = client ?? `a client of ${error.member}`;
+  const text = `${subject} ${state}`;
   const level = error.outcome?.isUnproven ? 'unknown' : 'ok';
   const doubt = createReason('containers.outcome-unknown', level, client ?? error.member, sanitizeLine(text));
-  return { ...doubt, ...citeError(error, context) };
+  const cited = { ...doubt, ...citeError(error, context) };
+  if (level === 'ok' || error.isOngoing) return cited;
+  return toLastSeen(
+    { ...cited, text: sanitizeLine(`${subject} kept getting an error`) },
+    context.snapshot.at - error.lastAt,
+    false,
+  );
 }
 
 /**
@@ -355,19 +359,6 @@ function listLastFailures(errors: readonly ErrorRow[], reasons: readonly Finding
 const isInvalidInput = ({ code, member }: Finding, errors: readonly ErrorRow[]): boolean =>
   code === 'containers.requests-failing' &&
   errors.some(({ outcome }) => outcome?.isInvalidInput && outcome.client === member);
-
-/** PostgreSQL's messages for the SQLSTATEs 22021 and 22P02, which a client's log rarely has. */
-const malformedInput = /\binvalid (?:byte sequence for encoding|input syntax for type) /;
-
-/**
- * Old failures are only a note if the server has rejected malformed input. `isInvalidInput` excuses those while they
- * are recent, but the server's log is not read that far back.
- */
-function excuseOldInput(symptom: Finding): Finding {
-  const isOld = symptom.code === 'containers.requests-failing' && symptom.level === 'unknown';
-  const isExcused = isOld && symptom.quotes?.some(({ text }) => malformedInput.test(text));
-  return isExcused ? { ...symptom, code: 'containers.last-failure', level: 'ok' } : symptom;
-}
 
 /** A client that has a finding needs no second one for its symptom. */
 const needsFinding = ({ member, code }: Finding, judged: readonly Finding[]): boolean =>

@@ -8,10 +8,11 @@ import type { ErrorRow } from '../../model/errors.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
 import { classifyErrorCounter, isConnectionError } from '../../systems/advice/client-errors/classify.ts';
-import { isLongRun, isOverdue, measureRun } from '../classify/recurrence.ts';
+import { isLongRun, isOverdue, maxPauseMs, measureRun } from '../classify/recurrence.ts';
 import type { CommandSeries } from '../observe/work.ts';
-import { unknowableMs } from './last-seen.ts';
+import { toLastSeen, unknowableMs } from './last-seen.ts';
 import { hasStalled } from './outcome.ts';
+import type { Period } from './symptoms.ts';
 
 type Samples = CommandSeries['samples'];
 type Sample = Samples[number];
@@ -157,16 +158,23 @@ export function noteRefusedCommands(member: string, history: Samples, now: numbe
   };
 }
 
-/** Reports commands that keep getting NOPERM or WRONGTYPE. Their successes end nothing, as those may be on other keys. */
-export function judgeKeyErrors(member: string, series: CommandSeries, now: number): Finding | null {
-  const samples = listHistoryWithoutProbes(series).filter(({ at }) => at >= (series.samples[0]?.at ?? Infinity));
+/**
+ * Reports commands that keep getting NOPERM or WRONGTYPE. Successes between the errors end nothing, as those may be on
+ * other keys. Once the errors have stopped, it takes a success of each command, or a change of a client (`since`).
+ */
+export function judgeKeyErrors(member: string, series: CommandSeries, { since, now }: Period): Finding | null {
+  const history = listHistoryWithoutProbes(series);
+  // The counts have no times, so only samples that are close together show when errors occurred.
   const hasNewErrors = (before: Sample | undefined, sample: Sample): boolean =>
-    (sample.errors.WRONGTYPE ?? 0) > (before?.errors.WRONGTYPE ?? 0) || countRefusals(before, sample) > 0;
-  const withErrors = samples.filter((sample, index) => index > 0 && hasNewErrors(samples[index - 1], sample));
-  const [first] = samples;
-  const last = samples.at(-1);
-  if (last === undefined || withErrors.length === 0) return null;
-  if (isOverdue(measureRun(withErrors.map(({ at }) => at)), Math.max(last.at, now - sampleGraceMs))) return null;
+    before !== undefined &&
+    sample.at - before.at <= maxPauseMs &&
+    ((sample.errors.WRONGTYPE ?? 0) > (before.errors.WRONGTYPE ?? 0) || countRefusals(before, sample) > 0);
+  const withErrors = history.filter((sample, index) => hasNewErrors(history[index - 1], sample));
+  const run = measureRun(withErrors.map(({ at }) => at));
+  const first = history.findLast(({ at }) => at < run.firstAt);
+  const last = withErrors.at(-1);
+  const latest = history.at(-1);
+  if (last === undefined || latest === undefined) return null;
 
   const codes = ['NOPERM', 'WRONGTYPE'].filter((code) => (last.errors[code] ?? 0) > (first?.errors[code] ?? 0));
   const failing = Object.entries(last.commands)
@@ -174,12 +182,23 @@ export function judgeKeyErrors(member: string, series: CommandSeries, now: numbe
     .filter(([, { isNeverRejected }]) => codes.some((code) => code !== 'NOPERM' || !isNeverRejected));
   if (sum(failing.map(([, { failed }]) => failed)) < minCommandFailures) return null;
 
-  const text = `${member} keeps answering commands with ${codes.join(' and ')}, and nothing shows whether that work gets done`;
+  const errors = `commands with ${codes.join(' and ')}`;
   const counts = failing.map(([command, { failed }]) => `${command} ${failed}`).join(', ');
-  return {
+  const toFinding = (text: string): Finding => ({
     ...createReason('containers.outcome-unknown', 'unknown', member, sanitizeLine(text)),
     evidence: [sanitizeLine(`failures by command: ${counts}`)],
-  };
+  });
+  if (!isOverdue(run, Math.max(latest.at, now - sampleGraceMs)))
+    return toFinding(`${member} keeps answering ${errors}, and nothing shows whether that work gets done`);
+
+  const haveSucceeded = failing.every(([command]) => {
+    const afterErrors = history.find((sample) => countFailed(command, sample) === countFailed(command, latest));
+    return latest.commands[command]?.succeeded !== afterErrors?.commands[command]?.succeeded;
+  });
+  if (haveSucceeded || last.at < since + sampleGraceMs) return null;
+  const fix = 'Correct the client that sends these commands, then restart it or repeat its work.';
+  const stopped = toLastSeen(toFinding(`${member} kept answering ${errors}`), now - last.at, false);
+  return { ...stopped, fix: `${fix} If it expects the errors, accept ${stopped.code}.` };
 }
 
 /** Whether the samples span enough time for a command in frequent use to show a success. */

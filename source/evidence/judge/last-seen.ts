@@ -16,11 +16,12 @@ export function toLastSeen(finding: Finding, ageMs: number, isEndVisible: boolea
   if (isKnown) return { ...finding, text, isLastKnown: true };
 
   const restart = 'If the cause is gone, restart the service, because its log shows no success.';
+  const accept = `If the application expects the error, accept ${finding.code}.`;
   return {
     ...finding,
     level: 'unknown',
     text: `${text}, and nothing shows whether it works now`,
-    fix: `${finding.fix ?? 'Correct the quoted error.'}\n${restart}`,
+    fix: `${finding.fix ?? 'Correct the quoted error.'}\n${restart} ${accept}`,
     isLastKnown: true,
   };
 }

@@ -41,6 +41,8 @@ export type OutcomeInput = {
   readonly isOngoing: boolean;
   /** The server is being asked about this statement, and has not failed to answer. */
   readonly isSampled: boolean;
+  /** A server has logged the error, but was not asked about it, as happens if a test suite provokes many. */
+  readonly isSkipped: boolean;
 };
 type Sample = OutcomeInput['samples'][number];
 
@@ -96,10 +98,11 @@ export function hasStalled(spanMs: number, failures: number, hasSucceeded: boole
 }
 
 export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
-  const { isOpen: _, isUnproven, ...outcome } = decide(input);
+  const { isOpen, isUnproven, ...outcome } = decide(input);
+  const hasWaited = input.isOngoing ? hasWaitedForCounts(input) : !isOpen && hadWaitedForCounts(input);
   return {
     ...outcome,
-    isUnproven: (isUnproven && input.isOngoing && hasWaitedForCounts(input)) || undefined,
+    isUnproven: (isUnproven && hasWaited) || undefined,
     text: toLine(input.group, outcome.text),
     client: outcome.client ?? input.client ?? undefined,
     cause: describeCause(input),
@@ -110,7 +113,17 @@ export function judgeOutcome(input: OutcomeInput): ErrorOutcome {
 /** Whether a success would have been counted by now. If nothing is counted, the error must have gone on for as long. */
 function hasWaitedForCounts({ group, samples }: OutcomeInput): boolean {
   const isCounted = samples.at(-1)?.counters != null;
-  const { firstAt, lastAt } = measureRun((isCounted ? samples : group.seconds).map(({ at }) => at));
+  return spansLateCounts(isCounted ? samples : group.seconds);
+}
+
+/** The same for an error that has stopped. Only the samples count that were taken while it went on. */
+function hadWaitedForCounts({ group, history, isSkipped }: OutcomeInput): boolean {
+  const during = history.filter(({ at }) => at >= group.firstAt && at <= group.lastAt + sameRequestMs);
+  return !isSkipped && spansLateCounts(history.length > 0 ? during : group.seconds);
+}
+
+function spansLateCounts(times: readonly { readonly at: number }[]): boolean {
+  const { firstAt, lastAt } = measureRun(times.map(({ at }) => at));
   return lastAt - firstAt >= lateCountMs;
 }
 

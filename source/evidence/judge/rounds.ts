@@ -1,4 +1,7 @@
-/** Judges a worker, which has no answers to show its outcome: it fails if it logs the same error round after round. */
+/**
+ * Judges work that has no answers to show its outcome: a worker's, or a server's in the background. It fails if it logs
+ * the same error round after round.
+ */
 import { formatDuration, formatShare } from '../../base/format.ts';
 import type { Finding } from '../../model/finding.ts';
 import { createReason } from '../../model/member-reasons.ts';
@@ -9,14 +12,23 @@ import { toLineTemplate } from '../classify/log-entries.ts';
 import { findClientErrors } from '../classify/occurrences.ts';
 import type { ErrorEntry } from '../classify/recent-entries.ts';
 import { isLongRun, measureRun, minFailures, minShare } from '../classify/recurrence.ts';
+import type { LoggedAnswer } from '../classify/responses.ts';
 import { toLastSeen } from './last-seen.ts';
 import { quoteErrorsAt } from './requests.ts';
 import { type Period, quoteLoggedError } from './symptoms.ts';
 
 const sameRequestMs = 1_200;
-/** The pauses between rounds stay within this factor of each other, even with an exponential back-off. */
-const maxPauseRatio = 2.5;
-const comparedPauses = 3;
+/** Among frequent answers, only this close a one may belong to an error. */
+const sameBusyRequestMs = 100;
+/** An error belongs to requests if this share of its occurrences has an answer. */
+const minAnsweredShare = 0.7;
+const comparedErrors = 20;
+/**
+ * How many pauses between rounds must stay within what factor of each other. `loose` allows for an exponential back-off.
+ * The errors of a server's users meet that by chance, but not `strict`.
+ */
+const rhythms = { loose: { pauses: 3, ratio: 2.5 }, strict: { pauses: 4, ratio: 1.25 } };
+type Rhythm = (typeof rhythms)['loose'];
 /** The ports of OpenTelemetry's protocol. An application works without its collector, which few run at their desk. */
 const collectorAddress = /:431[78]\b/;
 
@@ -39,7 +51,8 @@ function judgeError(log: ClassifiedLog, group: readonly ErrorEntry[], now: numbe
   );
   const { firstAt, lastAt, usualPauseMs } = run;
   const last = group.at(-1);
-  if (last === undefined || !isLongRun(run) || hasOtherJudge(log, group, last)) return null;
+  const answers = log.requests.answers.filter(({ line }) => line.at > firstAt - sameRequestMs);
+  if (last === undefined || !isLongRun(run) || hasOtherJudge(log, group, last, answers)) return null;
   if (last.lines.some(({ text }) => collectorAddress.test(text))) return null;
 
   const others = log.entries.listOthers().filter(({ at }) => at > firstAt);
@@ -47,8 +60,9 @@ function judgeError(log: ClassifiedLog, group: readonly ErrorEntry[], now: numbe
     others.filter(({ at }) => at <= lastAt),
     ({ text }) => toLineTemplate(text),
   );
-  // The most frequent message stands for a round, or for a job.
-  const rounds = Math.max(group.length, ...[...between.values()].map(({ length }) => length));
+  // The most frequent message stands for a round, or for a job. In a server's log, it would be about requests.
+  const counts = answers.length > 0 ? [] : [...between.values()].map(({ length }) => length);
+  const rounds = Math.max(group.length, ...counts);
   if (group.length < minShare * rounds) return null;
 
   // Only the log can end the failure: it goes on without the error, or says something that it never said in between.
@@ -57,7 +71,8 @@ function judgeError(log: ClassifiedLog, group: readonly ErrorEntry[], now: numbe
   if (others.some(({ at }) => at > overdueAt) || (now > overdueAt && others.some(isNews))) return null;
 
   const share = `in ${group.length} of its last ${rounds} rounds (${formatShare(group.length, rounds)})`;
-  const text = `${log.name} has logged the same error ${share}, over ${formatDuration(lastAt - firstAt)}`;
+  const rate = answers.length > 0 ? `${group.length} times at regular intervals` : share;
+  const text = `${log.name} has logged the same error ${rate}, over ${formatDuration(lastAt - firstAt)}`;
   const chain = quoteErrorsAt(log, lastAt - log.source.skewMs);
   const quotes = chain.length > 0 ? chain : [quoteLoggedError(log, last.lines[0]?.text ?? '')];
   const finding = { ...createReason('containers.logging-errors', 'degraded', log.name, text), ...cite(...quotes) };
@@ -67,24 +82,39 @@ function judgeError(log: ClassifiedLog, group: readonly ErrorEntry[], now: numbe
 
 /** Whether something else shows the outcome of this error: the service's answers, or its database's counters. */
 function hasOtherJudge(
-  { requests, details, source }: ClassifiedLog,
+  { details }: ClassifiedLog,
   group: readonly ErrorEntry[],
   last: ErrorEntry,
+  answers: readonly LoggedAnswer[],
 ): boolean {
-  const firstAt = (group[0]?.at ?? 0) - source.skewMs;
-  if (requests.answers.some(({ at }) => at > firstAt - sameRequestMs)) return true;
+  if (answers.length > 0 && (!isPeriodic(group, rhythms.strict) || isAnswered(group, answers))) return true;
   if (findClientErrors(last.lines, details.env).some(({ kind }) => !isConnectionError(kind))) return true;
   // A server without an access log may log the requests that it rejects with 4xx. Those do not come by the clock.
-  return details.ports.length > 0 && !isPeriodic(group);
+  return details.ports.length > 0 && !isPeriodic(group, rhythms.loose);
 }
 
-function isPeriodic(group: readonly ErrorEntry[]): boolean {
+/** Whether answers come with the error: any 4xx or 5xx, or a success that is closer than chance would have it. */
+function isAnswered(group: readonly ErrorEntry[], answers: readonly LoggedAnswer[]): boolean {
+  const times = group.slice(-comparedErrors).map(({ at }) => at);
+  const [firstAt = 0] = times;
+  const lastAt = times.at(-1) ?? 0;
+  const during = answers.filter(({ line }) => line.at > firstAt - sameRequestMs && line.at < lastAt + sameRequestMs);
+  const meanGapMs = (lastAt - firstAt) / during.length;
+  const nearMs = Math.min(sameRequestMs, Math.max(sameBusyRequestMs, meanGapMs / 5));
+  const answered = times.filter((at) =>
+    during.some(({ line, status }) => Math.abs(line.at - at) < (status >= 400 ? sameRequestMs : nearMs)),
+  );
+  // The answer to the last error may not have been logged yet.
+  return answered.length >= minAnsweredShare * (times.length - 1);
+}
+
+function isPeriodic(group: readonly ErrorEntry[], rhythm: Rhythm): boolean {
   const pauses = group.slice(1).map(({ at }, index) => at - (group[index]?.at ?? at));
   // One round may log the error several times.
-  const recent = pauses.filter((pauseMs) => pauseMs > 250).slice(-comparedPauses);
+  const recent = pauses.filter((pauseMs) => pauseMs > 250).slice(-rhythm.pauses);
   const isSimilar = (pauseMs: number, index: number): boolean => {
     const previous = recent[index - 1] ?? pauseMs;
-    return Math.max(pauseMs, previous) <= maxPauseRatio * Math.min(pauseMs, previous);
+    return Math.max(pauseMs, previous) <= rhythm.ratio * Math.min(pauseMs, previous);
   };
-  return recent.length === comparedPauses && recent.every(isSimilar);
+  return recent.length === rhythm.pauses && recent.every(isSimilar);
 }

@@ -1,6 +1,6 @@
 /** Lists every client's link to the stack: applications in containers, local processes, proxies and cluster peers. */
 
-import { sanitizeLine } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
@@ -9,6 +9,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { Link } from '../../model/link.ts';
 import { accessForPeer, isOwnTunnel, listLocalAddresses } from '../../monitor/clients/names.ts';
 import { createLocalProgramFinder } from '../../monitor/clients/programs.ts';
+import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { upCommandOf } from '../../stack/project-rules.ts';
 import type { LinkCheck } from '../../systems/contract/diagnosis/links.ts';
 import { forgetRejections } from '../../systems/find/login-backoff.ts';
@@ -27,6 +28,8 @@ type Probes = ReadonlyMap<SystemName, Promise<{ readonly rows: readonly EntryPoi
 
 /** The links of local programs only show their connections, so leaving some out hides no failure. */
 const maxProcessLinks = 30;
+/** A variable such as DB_PASSWORD_FILE or DATABASE_URL_FILE. */
+const loginFile = /(?:DB|DATABASE|POSTGRES|PG|REDIS|VALKEY)\w*(?:PASS(?:WORD|WD)?|URL|URI|DSN)_+FILE$/i;
 /** A client that has not reconnected by then may just be idle. */
 const lostForMs = 60_000;
 /** A server's checks must all begin within this time, so that a hung server does not cost a timeout per client. */
@@ -57,6 +60,10 @@ export class LinkInspection {
       this.#listProcesses(stack),
       findNamesakes(stack),
     ]);
+    const unread = listClientsWithUnreadSettings(judged, stack);
+    if (unread.length > 0)
+      context.unchecked.add(`new logins of ${formatList(unread)}: settings in files are not read, only variables`);
+
     const clients = [...judged.map(({ link }) => link), ...processes];
     this.#retryRepairedLogins(clients, stack);
     this.#previous = this.#markLost(clients, stack);
@@ -206,6 +213,16 @@ async function isProven(
   const login = `${settings.user}@${settings.database ?? settings.user}`;
   const loginRows = rows.filter((row) => row.member === server.name && row.login === login);
   return loginRows.length > 0 && loginRows.every(({ result, detail }) => result === 'ok' && detail === null);
+}
+
+/** Names the running clients that use a member without any variable for it, or that take their login from a file. */
+function listClientsWithUnreadSettings(judged: readonly JudgedLink[], { clients }: LinkStack): readonly string[] {
+  const unread = clients.filter(({ container, env }) => {
+    const links = judged.filter(({ link }) => link.client === formatContainerLabel(container));
+    const hasNoVariable = links.length > 0 && links.every(({ link }) => link.variable === null);
+    return container.state === 'running' && (hasNoVariable || Object.keys(env).some((name) => loginFile.test(name)));
+  });
+  return unread.map(({ container }) => formatContainerLabel(container));
 }
 
 const skipCheck = async (): Promise<LinkCheck> => ({ problem: null, detail: 'the client has finished' });

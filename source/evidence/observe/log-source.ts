@@ -5,7 +5,7 @@ import { StackError, toProblem } from '../../base/errors.ts';
 import { reportIfBug } from '../../base/internal-errors.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
-import type { TimedLine } from '../../platform/log-lines.ts';
+import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { LogTail, maxKeptLines, type OnLines } from './log-tail.ts';
 
@@ -61,6 +61,8 @@ export class LogSource {
   readonly #stop = new AbortController();
   #tail: LogTail | null = null;
   #reading: Promise<void> | null = null;
+  /** Where the first read began, by the engine's clock. */
+  #since = 0;
   #keptCharacters = 0;
   #isFollowing = false;
   /** The exit up to which the log has been read. NaN equals no value, so the first read always happens. */
@@ -73,7 +75,7 @@ export class LogSource {
 
   /** Whether the log is so busy that lines are being skipped. */
   get isSampled(): boolean {
-    return this.#isFollowing && this.#tail?.isSampled === true;
+    return this.details.container.state === 'running' && this.#tail?.isSampled === true;
   }
 
   /** Catches up with the log. Never rejects. */
@@ -92,6 +94,21 @@ export class LogSource {
     if (this.failure !== null) throw new StackError('closed', this.failure);
     const lines = this.lines.map(({ at, text }) => ({ at, text: toPlainPostgresLine(text) }));
     return { lines, now: this.#options.now() + this.skewMs, skewMs: this.skewMs };
+  }
+
+  /** Returns those of this run's last lines that are older than the first read has reached. Never rejects. */
+  async readOlder(): Promise<readonly TimedLine[]> {
+    const { id, state, startedAt } = this.details.container;
+    if (state !== 'running' || startedAt === null || startedAt >= this.#since) return [];
+    try {
+      const range = { since: `${Math.floor(startedAt / 1_000)}.0`, tail: maxKeptLines };
+      const lines = await readLogLines({ platform: this.#options.platform, id }, range);
+      return lines.filter(({ at }) => at <= this.#since);
+    } catch (error) {
+      reportIfBug('read a log', error);
+      this.failure = toProblem(error).message;
+      return [];
+    }
   }
 
   /** Keeps up with the log while the container runs, and reads the rest after each exit. Never rejects. */
@@ -133,8 +150,8 @@ export class LogSource {
     this.skewMs = skew.ms;
     const windowStart = (finishedAt ?? peerLostAt ?? now() + skew.ms) - logWindowMs;
     const runStart = readsWholeRun && state === 'running' ? startedAt : null;
-    const since = Math.max(0, Math.min(windowStart, runStart ?? Infinity));
-    return new LogTail(platform, id, since, (lines, isCutOff) => this.#keep(lines, isCutOff));
+    this.#since = Math.max(0, Math.min(windowStart, runStart ?? Infinity));
+    return new LogTail(platform, id, this.#since, (lines, isCutOff) => this.#keep(lines, isCutOff));
   }
 
   #keep(lines: readonly TimedLine[], isCutOff: boolean): void {

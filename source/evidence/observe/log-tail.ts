@@ -16,7 +16,7 @@ const batchMs = 450;
 export type OnLines = (lines: readonly TimedLine[], isCutOff: boolean) => void;
 
 export class LogTail {
-  /** Whether the last read had to skip new lines. */
+  /** Whether the last read had to skip new lines or, if it was the first, found the log growing as fast as that. */
   isSampled = false;
   readonly #platform: Platform;
   readonly #id: string;
@@ -43,7 +43,9 @@ export class LogTail {
       await this.#stream({ tail }, AbortSignal.any([signal, deadline]), lines, () => true);
     } finally {
       this.#isFlooded = lines.length >= tail || deadline.aborted;
-      this.isSampled = !this.#isFirstRead && lines.length >= tail;
+      const spanMs = (lines.at(-1)?.at ?? 0) - (lines[0]?.at ?? 0);
+      const isTooFast = spanMs < (budget.periodMs * tail) / budget.lines;
+      this.isSampled = lines.length >= tail && (!this.#isFirstRead || isTooFast);
       this.#onLines(lines, this.#isFirstRead && this.#isFlooded);
       this.#isFirstRead = false;
     }

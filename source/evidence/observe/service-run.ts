@@ -16,6 +16,7 @@ import { findStopOrigin, saveStop } from '../../platform/stops.ts';
 import { isBusy } from '../../stack/services/ports.ts';
 import { judgeService, recentExitMs } from '../../stack/services/state.ts';
 import type { ServiceInput } from '../../stack/services/types.ts';
+import { mayBeError } from '../classify/error-lines.ts';
 import { maySignalChange, readLogSigns } from '../classify/lifecycle.ts';
 import { adviseIfDetached } from '../lost-networks.ts';
 import { listExits, waitsForEver } from './exits.ts';
@@ -44,6 +45,12 @@ const promptCommand = /(?:^|[ /])(?:(?:ba|z|a)?sh|cat|node|python3?|irb)$/;
 const lastWordsMs = 3_000;
 /** The engine may stamp a program's last line this long after its exit. */
 const lateLineMs = 100;
+/** A server logs a test connection within this time of its beginning. */
+const probeLogMs = 3_000;
+
+/** In the host's network or another container's, the sockets may belong to other programs. */
+export const sharesNetwork = ({ network }: ObservedService['container']): boolean =>
+  /^(?:host$|container:)/.test(network ?? '');
 
 export class ServiceRun {
   observed: ServiceObservation | undefined;
@@ -155,10 +162,13 @@ export class ServiceRun {
 
   async #readListeners(service: ObservedService, { platform, now }: RunContext): Promise<WatchedListeners | null> {
     const { container, details, dependents } = service;
-    // In the host's network or another container's, the sockets may belong to other programs.
-    const sharesNetwork = /^(?:host$|container:)/.test(container.network ?? '');
     const mayServe = container.ports !== undefined || dependents !== undefined;
-    if (sharesNetwork || !mayServe) return null;
+    if (sharesNetwork(container) || !mayServe) return null;
+
+    const { probedAt } = this.sockets;
+    const isAboutProbe = ({ at, text }: TimedLine): boolean =>
+      probedAt !== null && at >= probedAt && at < probedAt + probeLogMs && mayBeError.test(text);
+    this.sockets.isProbeLogged ||= service.lines?.some(isAboutProbe) === true;
 
     return this.#attempt('ports', this.sockets.read(platform, container, details, now()));
   }

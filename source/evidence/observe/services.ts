@@ -1,12 +1,12 @@
 /** Keeps an observation of each of the user's services, for the judge in `stack/services/`. */
 import { fallbackOnStackError, type StackError } from '../../base/errors.ts';
-import { sanitizeLine } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { ServiceObservation } from '../../model/service.ts';
 import type { ContainerEvent } from '../../platform/container.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { isObservationOf } from '../../stack/services/inputs.ts';
-import { type ObservedService, ServiceRun } from './service-run.ts';
+import { type ObservedService, ServiceRun, sharesNetwork } from './service-run.ts';
 
 /**
  * How many services a second have their sockets counted, which is a cheap test for a change. They take turns, so that a
@@ -23,6 +23,7 @@ type Entry = { readonly service: ObservedService; readonly run: ServiceRun };
 
 export class ServiceObserver {
   #entries = new Map<string, Entry>();
+  #orchestrated: readonly ObservedService[] = [];
   /** The index of the service whose sockets were counted last, at the time `#countedAt`. */
   #turn = 0;
   #countedAt = 0;
@@ -31,6 +32,7 @@ export class ServiceObserver {
 
   /** Looks at all services, or at those that may have changed. Returns whether it has looked at any. */
   async observe(platform: Platform, services: readonly ObservedService[], scope: 'all' | 'due'): Promise<boolean> {
+    this.#orchestrated = services.filter((service) => isOrchestrated(service) && service.container.state === 'running');
     const entries = services.filter(isObservable).map((service) => {
       const known = this.#entries.get(service.container.id)?.run;
       const isSameRun = known !== undefined && isObservationOf(known.observed, service.container);
@@ -88,6 +90,32 @@ export class ServiceObserver {
     );
   }
 
+  /** Lists what cannot be checked about the running services, although no read has failed. */
+  listLimits(): readonly string[] {
+    const running = [...this.#entries.values()].filter(({ service }) => service.container.state === 'running');
+    const select = (test: (entry: Entry) => boolean) => running.filter(test).map(({ service }) => service);
+    const limits = [
+      [
+        'hangs',
+        select(({ run }) => run.sockets.probedAt !== null),
+        'without `cat` in the image, only the published port is tried',
+      ],
+      ['the UDP ports', select(({ service }) => service.details.hasUdpPort === true), 'only TCP ports are read'],
+      [
+        'the ports',
+        select(({ service }) => sharesNetwork(service.container)),
+        'the network is shared with other programs',
+      ],
+      ['the ports', this.#orchestrated, "that is left to the orchestrator's probes"],
+    ] as const;
+    return limits
+      .filter(([, services]) => services.length > 0)
+      .map(([subject, services, why]) => {
+        const names = formatList(services.map(({ container }) => displayName(container)));
+        return sanitizeLine(`${subject} of ${names}: ${why}`);
+      });
+  }
+
   /** Whether a read has failed. The ports of a container that publishes none and cannot show them are no such case. */
   hasFailedRead(): boolean {
     return [...this.#entries.values()].some(({ service, run }) =>
@@ -119,13 +147,16 @@ export class ServiceObserver {
   }
 }
 
+const isOrchestrated = ({ details: { origin } }: ObservedService): boolean =>
+  Boolean(origin.isReplaceable || origin.isNamespaced);
+
 /**
  * Whether a container needs an observation. An orchestrator has its own probes and routes, so its containers need none.
  * Of a container that does not run, only an exit with 0 is ambiguous.
  */
-function isObservable({ container, details }: ObservedService): boolean {
-  const { origin } = details;
-  if (origin.isReplaceable || origin.isNamespaced || container.isJob) return false;
+function isObservable(service: ObservedService): boolean {
+  const { container, details } = service;
+  if (isOrchestrated(service) || container.isJob) return false;
   if (container.state !== details.container.state) return false;
   // Just after an exit, only its event is known, and not yet whether the engine restarts the container.
   return container.state === 'running' || (container.exitCode === 0 && details.container.finishedAt != null);

@@ -93,7 +93,7 @@ const delay = (recording: Recording, ms: number): Recording => ({
   snapshot: { ...recording.snapshot, at: recording.snapshot.at + ms },
 });
 
-test('an error whose outcome cannot be read is unknown while it goes on, unless that is accepted', async () => {
+test('an error whose outcome cannot be read is unknown until its client restarts, unless that is accepted', async () => {
   const recording = delay({ ...loadRecording('rejecting-trigger'), readings: {} }, 6_000);
   const { verdict, evidence, containers } = await replay(recording);
   const doubt = { code: 'containers.outcome-unknown', evidence: [expect.stringContaining('the books are closed')] };
@@ -103,7 +103,19 @@ test('an error whose outcome cannot be read is unknown while it goes on, unless 
   expect(serverProblemsOf(verdict)).toEqual([]);
   expect(containers.filter(({ serviceState }) => serviceState === 'failing')).toEqual([]);
 
-  expect((await replay(delay(recording, 120_000))).verdict).toMatchObject({ level: 'ok', reasons: [doubt] });
+  for (const ms of [120_000, 86_400_000])
+    expect((await replay(delay(recording, ms))).verdict).toMatchObject({
+      level: 'unknown',
+      reasons: [
+        { ...doubt, isLastKnown: true, fix: expect.stringMatching(/restart.*accept containers.outcome-unknown/) },
+      ],
+    });
+  const restarted = recording.containers.map((details) => {
+    const startedAt =
+      details.container.service === 'web' ? recording.snapshot.at + 100_000 : details.container.startedAt;
+    return { ...details, container: { ...details.container, startedAt } };
+  });
+  expect((await replay({ ...delay(recording, 120_000), containers: restarted })).verdict.reasons).toEqual([]);
   expect(findAcceptProblem(doubt.code)).toBeNull();
   const accepting = { ...recording, snapshot: { ...recording.snapshot, accepted: [doubt.code] } };
   expect((await replay(accepting)).verdict).toMatchObject({ level: 'ok', reasons: [{ isAccepted: true }] });
@@ -111,11 +123,17 @@ test('an error whose outcome cannot be read is unknown while it goes on, unless 
 
 test('a healthy service that logs only its failures is left with a note', async () => {
   const { verdict } = await replay(delay(loadRecording('rare-invalid-input'), 660_000));
-  expect(verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'containers.last-failure' }] });
+  expect(verdict).toMatchObject({ level: 'ok', reasons: [{ code: 'containers.outcome-unknown' }] });
+});
+
+test.for(failing.filter(({ name }) => name !== 'waits-forever'))('$name is not OK a day later', async ({ name }) => {
+  const recording = loadRecording(name);
+  await replay(recording);
+  expect((await replay(delay(recording, 86_400_000))).verdict.level).not.toBe('ok');
 });
 
 test.for(applications.filter(({ expected }) => expected === null))('$name raises no alarm later', async ({ name }) => {
-  for (const ms of [3_000, 6_000, 12_000, 660_000])
+  for (const ms of [3_000, 6_000, 12_000, 660_000, 86_400_000])
     expect(problemsOf((await replay(delay(loadRecording(name), ms))).verdict), `after ${ms} ms`).toEqual([]);
 });
 

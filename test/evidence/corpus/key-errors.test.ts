@@ -20,10 +20,18 @@ describe.each([
   const failedRequest = [error, 'POST /jobs 500'];
 
   /** Runs `status` at a second. LPUSH succeeds three times in each second. With each failure, web logs `lines`. */
-  async function judge(second: number, failures: readonly number[], lines: readonly string[] = []) {
+  async function judge(
+    second: number,
+    failures: readonly number[],
+    lines: readonly string[] = [],
+    idleFrom = Infinity,
+  ) {
     const cache = listSeconds(200).map((now) => {
       const failed = failures.filter((at) => at <= now).length;
-      const value = { commands: { LPUSH: { succeeded: 3 * now, failed } }, errors: { [code]: failed } };
+      const value = {
+        commands: { LPUSH: { succeeded: 3 * Math.min(now, idleFrom), failed } },
+        errors: { [code]: failed },
+      };
       return { at: toTime(now), value };
     });
     const log = failures.flatMap((at) => lines.map((text) => `${new Date(toTime(at)).toISOString()} ${text}`));
@@ -54,6 +62,15 @@ describe.each([
       reasons: [{ code: 'containers.outcome-unknown', member: 'cache', text: expect.stringContaining(code) }],
     });
     expect((await judge(90, failures)).reasons).toEqual([]);
+  });
+
+  test('they stay unknown after they have stopped, for as long as the command does not succeed', async () => {
+    await judge(30, listSeconds(60), [], 59);
+    for (const second of [190, 86_400])
+      expect(await judge(second, listSeconds(60), [], 59)).toMatchObject({
+        level: 'unknown',
+        reasons: [{ code: 'containers.outcome-unknown', isLastKnown: true }],
+      });
   });
 
   test('errors that a client logs get no second finding', async () => {

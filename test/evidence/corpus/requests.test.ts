@@ -11,17 +11,22 @@ isolateSavedState();
 type Timing = { readonly pauseMs?: number; readonly ageMs?: number; readonly healthCheckPath?: string };
 
 /** Each entry may have several lines. The first comes five minutes after the start. */
-async function judge(entries: readonly string[], { pauseMs = 1_000, ageMs = 120_000, healthCheckPath }: Timing = {}) {
+async function judgeReport(
+  entries: readonly string[],
+  { pauseMs = 1_000, ageMs = 120_000, healthCheckPath }: Timing = {},
+) {
   const recording = loadRecording('failing-without-error');
   const id = recording.containers.find(({ container }) => container.service === 'web')?.container.id ?? '';
   const start = recording.snapshot.at + 300_000;
   const lines = entries.flatMap((entry, index) =>
-    entry.split('\n').map((text) => `${new Date(start + index * pauseMs).toISOString()} ${text}`),
+    (entry === '' ? [] : entry.split('\n')).map((text) => `${new Date(start + index * pauseMs).toISOString()} ${text}`),
   );
   const snapshot = { ...recording.snapshot, at: start + entries.length * pauseMs + ageMs };
   const containers = recording.containers.map((details) => ({ ...details, healthCheckPath }));
-  return (await replay({ ...recording, containers, snapshot, logs: { [id]: lines } })).verdict;
+  return replay({ ...recording, containers, snapshot, logs: { [id]: lines } });
 }
+
+const judge = async (entries: readonly string[], timing?: Timing) => (await judgeReport(entries, timing)).verdict;
 
 const answer = (statuses: string): string[] =>
   statuses.split(' ').map((status) => `"GET /a?key=x HTTP/1.1" ${status} -`);
@@ -179,6 +184,41 @@ test('different errors, summaries, a missing collector, and errors that are answ
     failedRounds(`ERROR no such user\n${request('/users/1', 404)}`),
   ];
   for (const entries of quiet) expect((await judge(entries, inRounds)).level).toBe('ok');
+});
+
+/** A minute in steps of 100 ms, with an error and an answer at the steps that the tests select. */
+function serveWithErrors(hasError: (step: number) => boolean, hasAnswer: (step: number) => boolean, status = 200) {
+  const lines = Array.from({ length: 600 }, (_, step) =>
+    [...(hasError(step) ? ['ERROR export failed'] : []), ...(hasAnswer(step) ? [request('/', status)] : [])].join('\n'),
+  );
+  return judge(lines, { pauseMs: 100, ageMs: 0 });
+}
+const every = (steps: number) => (step: number) => step % steps === 0;
+
+test.for([7, 23, 170])("a server's error every 5 s is a problem beside an answer every %i steps", async (steps) => {
+  expect(await serveWithErrors(every(50), every(steps))).toMatchObject({
+    level: 'degraded',
+    reasons: [{ code: 'containers.logging-errors', text: expect.stringContaining('12 times at regular intervals') }],
+  });
+});
+
+test("a server's errors are no problem if they come with its answers, or irregularly", async () => {
+  const irregular = (step: number) => [310, 350, 420, 470, 550].includes(step);
+  const verdicts = [
+    await serveWithErrors(every(50), every(50)),
+    await serveWithErrors(every(50), every(10)),
+    await serveWithErrors(every(50), every(1)),
+    await serveWithErrors(every(50), (step) => step % 50 === 8, 401),
+    await serveWithErrors(irregular, every(170)),
+  ];
+  expect(verdicts.map(({ level }) => level)).toEqual(Array(5).fill('ok'));
+});
+
+test('a log that is too fast to be read in full is named as not checked', async () => {
+  const listUnchecked = async (pauseMs: number) =>
+    (await judgeReport(Array(1_200).fill('INFO tick'), { pauseMs, ageMs: 0 })).evidence?.unchecked.join();
+  expect(await listUnchecked(1)).toContain('rare errors of web');
+  expect(await listUnchecked(100)).not.toContain('rare errors');
 });
 
 test('an old failed route does not hide later failures', async () => {

@@ -221,24 +221,34 @@ if (runsLongScenarios()) {
     );
   });
 
-  test('recurring failures of a path and of a worker are problems, until each works again', async () => {
+  test('recurring failures of a path, a worker and a background task are problems, until each works again', async () => {
     const port = await freePort();
     const isFixed = "require('fs').existsSync('/tmp/fixed')";
     const web = `let count = 0; require('http').createServer((_, response) => {
       console.log('GET /orders ' + (++count % 3 === 0 && !${isFixed} ? 500 : 200)); response.end(); }).listen(3000)`;
     const worker = `setInterval(() => console.log(${isFixed} ? 'INFO exported' : 'ERROR no such bucket'), 1000)`;
-    const project = create({ web: node(web, { ports: [`127.0.0.1:${port}:3000`] }), worker: node(worker) });
+    const busy = `let round = 0; setInterval(() => { if (++round % 6 === 0 && !${isFixed}) console.log('ERROR no such bucket');
+      else if (round % 12 === 3) console.log('GET /orders 200'); }, 400)`;
+    const project = create({
+      busy: node(busy),
+      web: node(web, { ports: [`127.0.0.1:${port}:3000`] }),
+      worker: node(worker),
+    });
     expect((await project.paws('up .')).code).toBe(0);
     const send = async () => {
       for (let count = 0; count < 12; count++) await fetch(`http://127.0.0.1:${port}`);
     };
     await send();
-    const readProblems = async () => listProblems(await project.status());
+    const readProblems = async () => listProblems(await project.status()).toSorted();
     await expect
       .poll(readProblems, patience)
-      .toEqual(['web containers.requests-failing', 'worker containers.logging-errors']);
+      .toEqual([
+        'busy containers.logging-errors',
+        'web containers.requests-failing',
+        'worker containers.logging-errors',
+      ]);
 
-    for (const service of ['web', 'worker']) await project.exec(service, 'touch', '/tmp/fixed');
+    for (const service of ['busy', 'web', 'worker']) await project.exec(service, 'touch', '/tmp/fixed');
     await send();
     await expect.poll(readProblems, patience).toEqual([]);
   });

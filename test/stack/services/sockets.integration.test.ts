@@ -7,6 +7,7 @@ import { up } from '../../../source/commands/stack/up.ts';
 import type { Report } from '../../../source/model/report.ts';
 import { connectPlatform } from '../../../source/platform/connect.ts';
 import type { Platform } from '../../../source/platform/platform.ts';
+import { SocketWatch } from '../../../source/platform/socket-watch.ts';
 import type { ActionDependencies } from '../../../source/systems/contract/actions/types.ts';
 import { createProject, server } from '../../changes/compose/own-project.ts';
 import { startFaultyEngine } from '../../helpers/faulty-engine.ts';
@@ -191,6 +192,25 @@ test('where the sockets cannot be read, up tries the published port, and is unkn
   expect(await upOnOtherMachine('web', true)).toEqual({ code: 0, text: expect.not.stringContaining('not checked') });
   expect(await upOnOtherMachine('bad', true)).toEqual({ code: 1, text: expect.stringContaining('does not listen') });
   expect(await upOnOtherMachine('web', false)).toEqual({ code: 3, text: expect.stringContaining('not checked') });
+});
+
+test('where the sockets cannot be read, a port that closes later is noticed', async () => {
+  const code = `require('fs').rmSync('/usr/bin/cat', { force: true });
+    const server = require('http').createServer((_, response) => { server.close(); response.end(); }).listen(3000);
+    setInterval(() => {}, 9999)`;
+  const project = await start({ web: [node(code, { user: 'root' }), 3000] });
+  const platform = { ...(await connectPlatform({ host: null, env: process.env })), local: false };
+  const [details] = (await platform.list()).filter(({ container }) => container.project === project.name);
+  if (details === undefined) throw new Error('web has no container');
+  await expect.poll(() => project.exec('web', 'sh', '-c', 'command -v cat || echo gone'), patience).toBe('gone');
+  const container = { ...details.container, role: null };
+  const sockets = new SocketWatch();
+  const readOpenPorts = async (laterMs: number) =>
+    (await sockets.read(platform, container, details, Date.now() + laterMs)).open;
+  await expect.poll(() => readOpenPorts(0), patience).toEqual([3000]);
+
+  await project.waitForAnswer('web:3000');
+  expect(await readOpenPorts(30_000)).toEqual([]);
 });
 
 test('every change exits with 3 if it cannot check the ports of a service that it has started', async () => {

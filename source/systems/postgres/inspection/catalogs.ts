@@ -45,6 +45,8 @@ export type LeaderFacts = {
   /** Null if archiving is off, or if the role may not list the archive status. */
   readonly archiveBacklog: ArchiveBacklog | null;
   readonly replayBacklogs: readonly ReplayBacklog[];
+  /** Why its clients' errors may be missing from its container's log, or go unrecognised there. */
+  readonly logLimit?: string | undefined;
   /** What the server refused to tell, and why. */
   readonly unchecked?: string;
 };
@@ -113,7 +115,16 @@ const limitSections = {
   archiving: `select current_setting('archive_mode') <> 'off'
     and has_function_privilege('pg_ls_archive_statusdir()', 'execute') as lists_archive`,
   standbys: replayBacklogSql,
+  logging: `select current_setting('logging_collector') = 'on' or current_setting('log_destination') !~ 'stderr'
+    as logs_elsewhere, current_setting('lc_messages') as message_locale`,
 } satisfies Sections;
+
+function describeLogLimit(logsElsewhere: boolean, locale: string): string | undefined {
+  if (logsElsewhere) return 'what goes to files or syslog is not read (logging_collector, log_destination)';
+  return /^(?:$|C\b|POSIX|en)/i.test(locale)
+    ? undefined
+    : `only English ones are recognised, and lc_messages is ${locale}`;
+}
 
 export async function readLeaderFacts(
   client: PostgresClient,
@@ -152,6 +163,7 @@ export async function readLeaderFacts(
     retainedWalLimitBytes: numberOrNull(row.retained_wal_limit),
     archiveBacklog: archive && parseArchiveBacklog(archive.row),
     replayBacklogs: parseReplayBacklogs(row),
+    logLimit: describeLogLimit(row.logs_elsewhere === true, stringOrEmpty(row.message_locale)),
     ...(Object.keys(refusals).length > 0 && { unchecked: describeRefusals(refusals) }),
   };
 }
