@@ -143,10 +143,10 @@ export function describeStoredMember(
   const aliases = [container.name, container.service, hostname, ...addresses].filter((alias) => alias !== null);
   const run = { endedAt: container.finishedAt ?? null, isCleanExit: container.exitCode === 0 };
 
-  const readFiles: StoredMember['readFiles'] = async (paths, maxBytes = maxStateBytes) => {
+  const readFiles: StoredMember['readFiles'] = async (paths, reading = maxStateBytes) => {
     const files = await platform.openFiles?.();
     if (files === undefined) throw new StackError('precondition.unsupported', 'this platform cannot read their files');
-    return Promise.all(paths.map((path) => files.readEntry(container.id, path, maxBytes)));
+    return Promise.all(paths.map((path) => files.readEntry(container.id, path, reading)));
   };
   const mountPaths =
     details.mounts?.filter(({ isReadOnly }) => !isReadOnly).map(({ destination }) => destination) ?? [];

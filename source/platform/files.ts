@@ -12,6 +12,11 @@ export type FileEntry = TarHeader & {
   readonly modifiedAt: number;
 };
 
+/** Gets a file's content piece by piece, and may stop early. If the read is repeated, it is called again from the start. */
+export type ScanFile = (chunks: AsyncIterable<Buffer>) => Promise<void>;
+/** How many bytes to keep as `head`, or a function that gets the content instead, so that a large file is never kept. */
+export type FileReading = number | ScanFile;
+
 /** A file at `subpath` of the volume or the host's folder `source`, which a container mounts at `target`. */
 export type StoredFile = Readonly<Record<'type' | 'source' | 'subpath' | 'target', string>>;
 export type HelperImage = { readonly id: string; readonly volumes: readonly string[] };
@@ -19,14 +24,14 @@ export type HelperImage = { readonly id: string; readonly volumes: readonly stri
 /** Looks at files without running a program, so the container may be stopped. Each call throws StackError. */
 export type FileInspector = {
   /** Follows symbolic links, and returns null if the path is missing. It cannot see into a tmpfs, /dev, /proc or /sys. */
-  readEntry(containerId: string, path: string, maxBytes?: number): Promise<FileEntry | null>;
+  readEntry(containerId: string, path: string, reading?: FileReading): Promise<FileEntry | null>;
   /** Returns those of the paths that an image has. It creates a container, and removes it without starting it. */
   findInImage(imageId: string, paths: readonly string[]): Promise<readonly string[]>;
   /** Like `readEntry`, in a temporary container. A string is a path in the image. A file whose mount is missing gives null. */
   readInStorage(
     image: HelperImage,
     files: readonly (StoredFile | string)[],
-    maxBytes: number,
+    reading: FileReading,
   ): Promise<readonly (FileEntry | null)[]>;
   /** Returns the engine's CPU architecture, such as `amd64`. */
   readArchitecture(): Promise<string>;

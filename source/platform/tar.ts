@@ -1,4 +1,5 @@
 /** Reads and writes tar archives. The library is loaded on first use, because most runs read no archive. */
+import type { Readable } from 'node:stream';
 import type { Header } from 'tar-stream';
 import { StackError } from '../base/errors.ts';
 
@@ -41,6 +42,35 @@ export async function readTarEntries(archive: Buffer): Promise<readonly TarEntry
   });
   if (cause === undefined || cause.message === 'Unexpected end of data') return entries;
   throw new StackError('garbage', `the engine sent an invalid archive: ${cause.message}`, { cause });
+}
+
+/**
+ * Passes the content of an archive's first entry to `scan`, if that is a file. Returns that entry, or else the first two,
+ * without content. Closes the stream.
+ */
+export async function scanTarArchive(
+  archive: Readable,
+  scan: (chunks: AsyncIterable<Buffer>) => Promise<void>,
+): Promise<readonly TarEntry[]> {
+  // An error while the library loads must not go unhandled.
+  const failure = new Promise<Error>((resolve) => archive.on('error', resolve));
+  try {
+    const reader = (await loadLibrary()).extract();
+    void failure.then((error) => reader.destroy(error));
+    archive.pipe(reader);
+
+    const entries: TarEntry[] = [];
+    for await (const source of reader) {
+      entries.push(toEntry(source.header, Buffer.alloc(0)));
+      const isFirstFile = entries.length === 1 && source.header.type === 'file';
+      if (isFirstFile) await scan(source as AsyncIterable<Buffer>);
+      if (isFirstFile || entries.length === 2) break;
+      source.resume();
+    }
+    return entries;
+  } finally {
+    archive.destroy();
+  }
 }
 
 function toEntry({ name, type, linkname, size, mode, mtime, ...header }: Header, rest: Buffer): TarEntry {

@@ -1,18 +1,23 @@
 /** Describes a stopped member to the start order, with a folder of this machine as its container's file system. */
+import { createReadStream } from 'node:fs';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { orderStart } from '../../source/guard/start-order.ts';
-import type { FileEntry } from '../../source/platform/files.ts';
+import type { FileEntry, FileReading } from '../../source/platform/files.ts';
 import type { Platform } from '../../source/platform/platform.ts';
 import type { StoredMember } from '../../source/systems/contract/actions/start-order.ts';
 
-async function readEntry(path: string): Promise<FileEntry | null> {
+async function readEntry(path: string, reading: FileReading | undefined): Promise<FileEntry | null> {
   const stats = await stat(path).catch(() => null);
   if (stats === null) return null;
   const { mode, uid, gid, mtimeMs: modifiedAt } = stats;
   const isFolder = stats.isDirectory();
-  const head = isFolder ? Buffer.alloc(0) : await readFile(path);
-  const isEmpty = (isFolder ? await readdir(path) : head).length === 0;
+  const isScanned = !isFolder && typeof reading === 'function';
+  // As from the engine, the pieces do not end where pages do.
+  if (isScanned) await reading(createReadStream(path, { highWaterMark: 50_000 }));
+  const head = isFolder || isScanned ? Buffer.alloc(0) : await readFile(path);
+  const size = isFolder ? 0 : stats.size;
+  const isEmpty = (isFolder ? (await readdir(path)).length : size) === 0;
   return {
     kind: isFolder ? 'folder' : 'file',
     mode,
@@ -21,8 +26,8 @@ async function readEntry(path: string): Promise<FileEntry | null> {
     modifiedAt,
     head,
     isEmpty,
-    size: head.length,
-    isWhole: true,
+    size,
+    isWhole: !isScanned,
   };
 }
 
@@ -46,7 +51,7 @@ export function describeStoppedMember(
     run: { startedAt: 0, endedAt: 1, isCleanExit: true },
     missingVolume: null,
     readSettings: (path) => readFile(join(root, path), 'utf8').catch(() => null),
-    readFiles: (paths) => Promise.all(paths.map((path) => readEntry(join(root, path)))),
+    readFiles: (paths, reading) => Promise.all(paths.map((path) => readEntry(join(root, path), reading))),
     findAccess: async () => null,
     ...more,
   };

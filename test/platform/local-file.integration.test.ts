@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connectPlatform } from '../../source/platform/connect.ts';
 import { readLocalContainerFile } from '../../source/platform/docker/local-file.ts';
@@ -65,4 +66,18 @@ test('nothing is read through a process outside the container', async () => {
 test('the file of a container that has exited since it was listed is still read', async () => {
   await container.stop({ t: 0 });
   expect(await engine.readFile?.(id, `${folder}/file`)).toBe('container');
+});
+
+test('the engine passes a linked file to a scan, which may stop early', async () => {
+  const files = await engine.openFiles?.();
+  const contents: string[] = [];
+  const scan = async (chunks: AsyncIterable<Buffer>) => void contents.push(await text(chunks));
+  expect(await files?.readEntry(id, '/tmp/file-link', scan)).toMatchObject({ size: 9, head: Buffer.alloc(0) });
+  expect(await files?.readEntry(id, '/tmp/missing', scan)).toBeNull();
+  expect(contents).toEqual(['container']);
+
+  const stopEarly = async (chunks: AsyncIterable<Buffer>) => {
+    for await (const _ of chunks) return;
+  };
+  expect(await files?.readEntry(id, '/usr/bin/redis-server', stopEarly)).toMatchObject({ kind: 'file', isWhole: false });
 });

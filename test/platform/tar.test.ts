@@ -1,8 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { createTarArchive, readTarEntries } from '../../source/platform/tar.ts';
+import { createTarArchive, readTarEntries, scanTarArchive } from '../../source/platform/tar.ts';
 import { createSuiteFolder } from '../helpers/temporary-folder.ts';
 
 const folder = createSuiteFolder();
@@ -54,4 +56,20 @@ test('tar reads the owners, modes and contents of a new archive', async () => {
   const tar = (...args: readonly string[]): string => execFileSync('tar', args, { input, encoding: 'utf8' });
   expect(tar('--numeric-owner', '-tvf', '-')).toMatch(/^drwx--S--- 1000660000\/300000 .* data\n-rw------- 70\/70 +0 /);
   expect(tar('-xOf', '-')).toBe(content);
+});
+
+test('a scan gets the content of a file, and fails if the archive breaks off', async () => {
+  const archive = execFileSync('tar', ['-C', join(folder, 'etc'), '-cf', '-', longName]);
+  const contents: string[] = [];
+  const scan = async (chunks: AsyncIterable<Buffer>) => void contents.push(String(await buffer(chunks)));
+  async function* breakOff(): AsyncGenerator<Buffer> {
+    yield archive.subarray(0, 50_000);
+    throw new Error('aborted');
+  }
+
+  expect(await scanTarArchive(Readable.from(archive), scan)).toMatchObject([{ size: content.length }]);
+  expect(await scanTarArchive(Readable.from(archiveOf('pax')), scan)).toHaveLength(2);
+  await expect(scanTarArchive(Readable.from(archive.subarray(0, 50_000)), scan)).rejects.toThrow('end of data');
+  await expect(scanTarArchive(Readable.from(breakOff()), scan)).rejects.toThrow('aborted');
+  expect(contents).toEqual([content]);
 });

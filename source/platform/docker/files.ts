@@ -2,12 +2,12 @@
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
-import type { FileEntry, FileInspector, HelperImage, StoredFile } from '../files.ts';
+import type { FileEntry, FileInspector, FileReading, HelperImage, StoredFile } from '../files.ts';
 import { readTarEntries } from '../tar.ts';
 import { createdAtLabel, removeHelper, removeOrphanedHelpers } from './control.ts';
 import { helperContainerLabel } from './details.ts';
 import { getJson, sendMutatingRequest } from './request.ts';
-import { headBytes, isVolumeInMemory, readArchiveHead } from './volumes.ts';
+import { headBytes, isVolumeInMemory, readArchiveHead, scanArchive } from './volumes.ts';
 
 const timeoutMs = 10_000;
 const maxLinks = 8;
@@ -18,9 +18,9 @@ const helperLifetimeMs = 3 * timeoutMs;
 
 export function createFileInspector(docker: Docker): FileInspector {
   return {
-    readEntry: (id, path, maxBytes = headBytes) => readEntry(docker, id, path, maxBytes),
+    readEntry: (id, path, reading = headBytes) => readEntry(docker, id, path, reading),
     findInImage: (imageId, paths) => findInImage(docker, imageId, paths),
-    readInStorage: (image, files, maxBytes) => readInStorage(docker, image, files, maxBytes),
+    readInStorage: (image, files, reading) => readInStorage(docker, image, files, reading),
     async readArchitecture() {
       const response = await getJson(docker, { operation: 'version', path: '/version', timeoutMs });
       return (response as { Arch?: string }).Arch ?? '';
@@ -33,23 +33,32 @@ const isMissingSource = (error: unknown): boolean =>
   error instanceof StackError &&
   /no such volume|source path does not exist|statfs .*no such file/i.test(String(error.cause));
 
+async function readArchive(docker: Docker, id: string, path: string, reading: FileReading) {
+  if (typeof reading === 'function') {
+    const entries = await scanArchive(docker, id, path, reading);
+    return entries && { entries, isWhole: false };
+  }
+  const archive = await readArchiveHead(docker, id, path, reading);
+  return archive && { entries: await readTarEntries(archive), isWhole: archive.length < reading };
+}
+
 async function readEntry(
   docker: Docker,
   id: string,
   path: string,
-  maxBytes: number,
+  reading: FileReading,
   linksLeft = maxLinks,
 ): Promise<FileEntry | null> {
-  const archive = await readArchiveHead(docker, id, path, maxBytes);
+  const archive = await readArchive(docker, id, path, reading);
   if (archive === null) return null;
 
-  const isWhole = archive.length < maxBytes;
-  const [entry, child] = await readTarEntries(archive);
+  const { isWhole, entries } = archive;
+  const [entry, child] = entries;
   if (entry?.type === 'directory')
     return { ...entry.header, isWhole, size: 0, head: Buffer.alloc(0), isEmpty: child === undefined };
 
   if (entry?.type === 'symlink' && linksLeft > 0)
-    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.linkname), maxBytes, linksLeft - 1);
+    return readEntry(docker, id, posix.resolve(posix.dirname(path), entry.linkname), reading, linksLeft - 1);
   if (entry?.type !== 'file')
     throw new StackError('rejected.not-a-file', `${path} in the container is neither a file nor a folder`);
   return { ...entry.header, isWhole, size: entry.size, head: entry.content, isEmpty: entry.size === 0 };
@@ -69,12 +78,12 @@ async function readInStorage(
   docker: Docker,
   image: HelperImage,
   files: readonly (StoredFile | string)[],
-  maxBytes: number,
+  reading: FileReading,
 ): Promise<readonly (FileEntry | null)[]> {
   const entries = new Map<StoredFile | string, FileEntry | null>();
   const byMount = Map.groupBy(files, (file) => (typeof file === 'string' ? null : file.target));
   for (const group of byMount.values()) {
-    const found = await readInMount(docker, image, group, maxBytes).catch((error: unknown) => {
+    const found = await readInMount(docker, image, group, reading).catch((error: unknown) => {
       if (isMissingSource(error)) return [];
       throw error;
     });
@@ -88,7 +97,7 @@ async function readInMount(
   docker: Docker,
   image: HelperImage,
   files: readonly (StoredFile | string)[],
-  maxBytes: number,
+  reading: FileReading,
 ): Promise<readonly (FileEntry | null)[]> {
   // Mount a tmpfs at each of the image's VOLUME paths, or the engine would create a volume there (moby daemon/create_unix.go).
   const mounts = new Map<string, object>(image.volumes.map((path) => [posix.resolve('/', path), { Type: 'tmpfs' }]));
@@ -104,7 +113,7 @@ async function readInMount(
 
   const specs = [...mounts].map(([target, mount]) => ({ ...mount, Target: target }));
   const paths = files.map((file) => (typeof file === 'string' ? file : posix.join(file.target, file.subpath)));
-  const read = (id: string) => Promise.all(paths.map((path) => readEntry(docker, id, path, maxBytes)));
+  const read = (id: string) => Promise.all(paths.map((path) => readEntry(docker, id, path, reading)));
   return withHelper(docker, image.id, specs, read);
 }
 

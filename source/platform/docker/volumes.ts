@@ -2,13 +2,16 @@
 import { posix } from 'node:path';
 import type Docker from 'dockerode';
 import { StackError } from '../../base/errors.ts';
+import type { ScanFile } from '../files.ts';
 import { isNotFoundError } from '../platform.ts';
-import { createTarArchive, readTarEntries, type TarHeader } from '../tar.ts';
-import { getBytes, getJson, withEngineTimeout } from './request.ts';
+import { createTarArchive, readTarEntries, scanTarArchive, type TarEntry, type TarHeader } from '../tar.ts';
+import { getBytes, getJson, getStream, withEngineTimeout } from './request.ts';
 
 const timeoutMs = 5_000;
 /** Deleting a large database takes a while. */
 const deleteTimeoutMs = 120_000;
+/** Includes the work on the file's content. */
+const scanTimeoutMs = 30_000;
 /** Enough for the first entries of an archive. */
 export const headBytes = 8_192;
 
@@ -18,20 +21,38 @@ export async function isVolumeInMemory(docker: Docker, name: string): Promise<bo
   return Options?.type === 'tmpfs' || Options?.type === 'ramfs';
 }
 
+const toArchiveCall = (id: string, path: string) => ({
+  operation: 'list folder',
+  path: `/containers/${encodeURIComponent(id)}/archive`,
+  query: { path },
+  timeoutMs,
+});
+
+function nullIfMissing(error: unknown): null {
+  if (isNotFoundError(error)) return null;
+  throw error;
+}
+
 /** Returns the beginning of a path's archive; null if the path is missing. */
-export async function readArchiveHead(
+export function readArchiveHead(
   docker: Docker,
   id: string,
   path: string,
   maxBytes = headBytes,
 ): Promise<Buffer | null> {
-  const call = { operation: 'list folder', path: `/containers/${encodeURIComponent(id)}/archive`, timeoutMs };
-  try {
-    return await getBytes(docker, { ...call, query: { path } }, maxBytes);
-  } catch (error) {
-    if (isNotFoundError(error)) return null;
-    throw error;
-  }
+  return getBytes(docker, toArchiveCall(id, path), maxBytes).catch(nullIfMissing);
+}
+
+/** Passes a file's content to `scan`, and returns the archive's first entries; null if the path is missing. */
+export function scanArchive(
+  docker: Docker,
+  id: string,
+  path: string,
+  scan: ScanFile,
+): Promise<readonly TarEntry[] | null> {
+  const call = toArchiveCall(id, path);
+  const read = async (signal: AbortSignal) => scanTarArchive(await getStream(docker, call, signal), scan);
+  return withEngineTimeout(call.operation, scanTimeoutMs, read).catch(nullIfMissing);
 }
 
 /** Returns the path's own entry and the first of those below it; none if it is missing. */

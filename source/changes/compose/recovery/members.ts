@@ -151,14 +151,14 @@ function describeAbsentMember(
   const isNeverStarted = missingVolume !== null && change === undefined;
   if (system === undefined || isNeverStarted) return null;
 
-  const readFiles: StoredMember['readFiles'] = async (paths, maxBytes = maxStateBytes) => {
+  const readFiles: StoredMember['readFiles'] = async (paths, reading = maxStateBytes) => {
     // A new container has no earlier data outside its mounts.
     const places = paths.map((path) => findPlace(path, mounts));
     const stored = places.filter((place) => place !== null);
     const mounted = stored.filter(({ type, source }) => type !== 'volume' || volumes.includes(source));
     if (mounted.length === 0) return paths.map(() => null);
     if (image === null) throw new StackError('precondition.missing-image', `the image of ${declared.name} is missing`);
-    const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, maxBytes);
+    const entries = await (await platform.openFiles?.())?.readInStorage(image, mounted, reading);
     // `entries` has one entry for each of `mounted`, and the result needs one for each of `paths`.
     return places.map((place) => (place === null ? null : (entries?.[mounted.indexOf(place)] ?? null)));
   };

@@ -3,7 +3,7 @@ import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Danger, DataDoubt } from '../../../model/guard.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
-import type { FileEntry } from '../../../platform/files.ts';
+import type { FileEntry, FileReading } from '../../../platform/files.ts';
 import type { ReadContainerFile } from '../../find/discovery-types.ts';
 import type { ActionRunContext } from './types.ts';
 
@@ -32,7 +32,7 @@ export type StoredMember = {
   /** The paths of its writable mounts, where its data may be if its settings do not show the place. */
   readonly mountPaths?: readonly string[];
   /** Takes absolute paths. A missing file is null. By default, it reads only the beginning of a large file. */
-  readonly readFiles: (paths: readonly string[], maxBytes?: number) => Promise<readonly (FileEntry | null)[]>;
+  readonly readFiles: (paths: readonly string[], reading?: FileReading) => Promise<readonly (FileEntry | null)[]>;
   /** Whether a mount that may be its data directory has files. */
   hasMountedFiles?(): Promise<boolean>;
   /** Null unless it can be queried. */

@@ -9,7 +9,7 @@ import { type FoundDirectory, searchDataDirectory } from '../../find/stored-dire
 import { dataFolderNames, includedDirectory } from '../data-folders.ts';
 import { patroniDiscovery } from '../discovery.ts';
 import { readPatroniConfig } from '../discovery-files.ts';
-import { findWalEnd, parseControl, type ReadDataFiles, readTimelines, segmentBytes, type WalEnd } from './wal.ts';
+import { findWalEnd, parseControl, type ReadDataFiles, readTimelines, type WalEnd } from './wal.ts';
 
 /** `end` is infinite if the server runs, and its WAL was not read. `isSynchronous`: the cluster was in synchronous mode. */
 export type StoredData = WalEnd & {
@@ -26,8 +26,8 @@ type ReadOptions = { readonly skipsRunning: boolean };
 
 /** Patroni keeps a copy of the cluster's configuration in the data directory (patroni/config.py, save_cache). */
 const settingsCopy = 'patroni.dynamic.json';
-/** The engine sends a file inside an archive, which adds its headers. */
-const maxFileBytes = segmentBytes + 64 * 1_024;
+/** A timeline's history, the largest file that is read whole, grows by about 50 bytes with each promotion. */
+const maxFileBytes = 4 * 2 ** 20;
 
 export function readConfigFile({ startup, readSettings }: StoredMember): Promise<MemberConfig['file']> {
   const { args, env } = configWithoutFiles(startup, patroniDiscovery);
@@ -52,15 +52,14 @@ async function readData(member: StoredMember, options: ReadOptions): Promise<Sto
   const directory = await findDirectory(member);
   if (typeof directory === 'string') return directory;
   const resolve = (path: string): string => posix.resolve(member.startup.workingDirectory || '/', directory.path, path);
-  const read: ReadDataFiles = async (paths) =>
-    (await member.readFiles(paths.map(resolve), maxFileBytes)).map((file) => file?.head ?? null);
+  const read: ReadDataFiles = (paths, scan) => member.readFiles(paths.map(resolve), scan ?? maxFileBytes);
 
   const [controlFile, settings] = await read(['global/pg_control', settingsCopy]);
   if (!controlFile) {
     const [folder] = await member.readFiles([resolve('.')]);
     return folder?.isEmpty === false ? 'damaged' : 'empty';
   }
-  const control = parseControl(controlFile);
+  const control = parseControl(controlFile.head);
   if (typeof control === 'string') return control;
 
   const { systemId, isPrimary, isShutDown } = control;
@@ -73,7 +72,7 @@ async function readData(member: StoredMember, options: ReadOptions): Promise<Sto
     const [folder] = await member.readFiles([resolve('pg_wal')]);
     return folder ? 'damaged' : 'unknown';
   }
-  const isSynchronous = /"synchronous_mode": (true|"on"|"quorum")/.test(settings?.toString() ?? '');
+  const isSynchronous = /"synchronous_mode": (true|"on"|"quorum")/.test(settings?.head.toString() ?? '');
   return { ...wal, systemId, isPrimary, isSynchronous };
 }
 

@@ -2,9 +2,13 @@
  * Finds where a PostgreSQL server's write-ahead log (WAL) ends, as its recovery would. pg_control alone does not show
  * that: a crashed primary and every standby may have WAL beyond the positions in it.
  */
+import type { FileEntry, ScanFile } from '../../../platform/files.ts';
 
-/** Reads whole files of a data directory. A missing one is null. @throws StackError */
-export type ReadDataFiles = (paths: readonly string[]) => Promise<readonly (Buffer | null)[]>;
+/** Reads small files of a data directory whole, or passes a large one to `scan`. A missing one is null. @throws StackError */
+export type ReadDataFiles = (
+  paths: readonly string[],
+  scan?: ScanFile,
+) => Promise<readonly (Pick<FileEntry, 'head' | 'size'> | null)[]>;
 
 /** `begin` is the position at which it branched off the timeline before it. */
 export type Timeline = { readonly id: number; readonly begin: number };
@@ -66,6 +70,7 @@ function computeChecksum(...parts: readonly Buffer[]): number {
 
 const readPosition = (bytes: Buffer, offset: number): number => Number(bytes.readBigUInt64LE(offset));
 const roundUp = (position: number, unit: number): number => Math.ceil(position / unit) * unit;
+const roundDown = (position: number, unit: number): number => position - (position % unit);
 const toHex = (value: number): string => value.toString(16).toUpperCase().padStart(8, '0');
 
 /** The checksum follows the last field, whose offset differs between versions. */
@@ -114,32 +119,27 @@ export async function readTimelines(read: ReadDataFiles, { timeline }: Control):
 
   const timelines: Timeline[] = [];
   let begin = 0;
-  for (const [, id, high = '', low = ''] of (history?.toString() ?? '').matchAll(/^(\d+)\t(\w+)\/(\w+)/gm)) {
+  for (const [, id, high = '', low = ''] of (history?.head.toString() ?? '').matchAll(/^(\d+)\t(\w+)\/(\w+)/gm)) {
     timelines.push({ id: Number(id), begin });
     begin = Number.parseInt(high, 16) * 2 ** 32 + Number.parseInt(low, 16);
   }
   return [...timelines, { id: newest, begin }];
 }
 
-type Segment = { readonly number: number; readonly timeline: number; readonly bytes: Buffer };
+/** `timeline` is that of its segment. */
+type Page = { readonly start: number; readonly timeline: number; readonly bytes: Buffer };
+/** The segment of the page must be of this timeline or a later one. */
+type PageRequest = { readonly start: number; readonly timeline: number };
+/** Asks for pages in ascending order, so that a segment is read as a stream. A missing page is answered with null. */
+type Parser<Result> = Generator<PageRequest, Result, Page | null>;
 
-/** Takes the segment from the newest of the timelines that has it (xlogrecovery.c, XLogFileReadAnyTLI). */
-async function readSegment(read: ReadDataFiles, timelines: readonly Timeline[], number: number) {
-  const segmentsPerId = 2 ** 32 / segmentBytes;
-  const suffix = toHex(Math.floor(number / segmentsPerId)) + toHex(number % segmentsPerId);
-  for (const { id } of timelines.filter(({ begin }) => begin < (number + 1) * segmentBytes).toReversed()) {
-    const [bytes] = await read([`pg_wal/${toHex(id)}${suffix}`]);
-    if (bytes) return { number, timeline: id, bytes };
-  }
-  return null;
-}
-
-/** `previous` is where the last record began, once one has been read. */
 type Cursor = {
   position: number;
+  /** Where the last record began, once one has been read. */
   previous?: number;
-  segment: Segment | null;
-  load(number: number): Promise<Segment | null>;
+  /** The page that was read last. */
+  page: Page | null;
+  load(start: number): Parser<Page | null>;
 };
 
 /** Returns the first position from this one on that is not in a page's header. */
@@ -149,37 +149,33 @@ function skipPageHeader(position: number): number {
 }
 
 /** Reads across pages and segments, without their headers. Returns null where the WAL ends. */
-async function readBytes(cursor: Cursor, count: number): Promise<Buffer | null> {
+function* readBytes(cursor: Cursor, count: number): Parser<Buffer | null> {
   const parts: Buffer[] = [];
   for (let missing = count; missing > 0;) {
-    const number = Math.floor(cursor.position / segmentBytes);
-    if (cursor.segment?.number !== number) cursor.segment = await cursor.load(number);
-    if (cursor.segment?.bytes.length !== segmentBytes) return null;
+    const start = roundDown(cursor.position, pageBytes);
+    if (cursor.page?.start !== start) cursor.page = yield* cursor.load(start);
+    if (cursor.page === null) return null;
 
-    const { bytes } = cursor.segment;
-    const pageStart = cursor.position % segmentBytes;
-    if (pageStart % pageBytes === 0) {
-      // A recycled segment still has the pages of its earlier position.
-      if (readPosition(bytes, pageStart + pageHeader.address) !== cursor.position) return null;
-      cursor.position = skipPageHeader(cursor.position);
-    }
-    const offset = cursor.position % segmentBytes;
-    const length = Math.min(missing, pageBytes - (offset % pageBytes));
+    const { bytes } = cursor.page;
+    // A recycled segment still has the pages of its earlier position.
+    if (cursor.position === start && readPosition(bytes, pageHeader.address) !== start) return null;
+    const offset = skipPageHeader(cursor.position) - start;
+    const length = Math.min(missing, pageBytes - offset);
     parts.push(bytes.subarray(offset, offset + length));
-    cursor.position += length;
+    cursor.position = start + offset + length;
     missing -= length;
   }
   return parts.length === 1 ? (parts[0] ?? null) : Buffer.concat(parts);
 }
 
 /** Moves the cursor past one record. Returns false if there is no valid one (xlogreader.c, XLogDecodeNextRecord). */
-async function skipRecord(cursor: Cursor): Promise<boolean> {
+function* skipRecord(cursor: Cursor): Parser<boolean> {
   const start = skipPageHeader(cursor.position);
-  const header = await readBytes(cursor, recordHeader.bytes);
+  const header = yield* readBytes(cursor, recordHeader.bytes);
   if (header === null || header.readUInt32LE(0) < recordHeader.bytes) return false;
   // A standby writes only the bytes that it receives, so its last page may go on with a recycled segment's old records.
   if (cursor.previous !== undefined && readPosition(header, recordHeader.previous) !== cursor.previous) return false;
-  const body = await readBytes(cursor, header.readUInt32LE(0) - recordHeader.bytes);
+  const body = yield* readBytes(cursor, header.readUInt32LE(0) - recordHeader.bytes);
   const checksum = body && computeChecksum(body, header.subarray(0, recordHeader.checksum));
   if (checksum !== header.readUInt32LE(recordHeader.checksum)) return false;
 
@@ -191,38 +187,99 @@ async function skipRecord(cursor: Cursor): Promise<boolean> {
 }
 
 /** Whether a valid record follows soon after `end`. Recovery would take the damage before it for the end, and drop it. */
-async function hasLaterRecord({ segment }: Cursor, end: number): Promise<boolean> {
-  if (segment === null) return false;
-  const start = segment.number * segmentBytes;
-  const limit = Math.min(start + segmentBytes - recordHeader.bytes, end + maxHoleBytes);
-  for (let position = Math.max(start, end); position < limit; position += 8) {
+function* hasLaterRecord({ page: last, load }: Cursor, end: number): Parser<boolean> {
+  if (last === null) return false;
+  const segmentStart = roundDown(last.start, segmentBytes);
+  const segmentEnd = segmentStart + segmentBytes;
+  function* loadInSegment(start: number): Parser<Page | null> {
+    return start < segmentEnd ? yield* load(start) : null;
+  }
+
+  const limit = Math.min(segmentEnd - recordHeader.bytes, end + maxHoleBytes);
+  let page: Page | null = last;
+  for (let position = Math.max(segmentStart, end); position < limit; position += 8) {
+    const field = position + recordHeader.previous;
+    if (page.start !== roundDown(field, pageBytes)) page = yield* load(roundDown(field, pageBytes));
+    if (page === null) return false;
     // The records that a recycled segment still has refer to earlier positions.
-    const previous = readPosition(segment.bytes, position - start + recordHeader.previous);
-    if (previous >= end && previous < position && (await skipRecord({ position, segment, load: async () => null })))
+    const previous = readPosition(page.bytes, field - page.start);
+    if (previous >= end && previous < position && (yield* skipRecord({ position, page, load: loadInSegment })))
       return true;
   }
   return false;
 }
 
+/** Returns the end of the last record, and the timeline of its segment. Keeps only the pages from that end on. */
+function* parseRecords(control: Control): Parser<{ readonly end: number; readonly timeline: number } | null> {
+  let { timeline, redo: end } = control;
+  const kept = new Map<number, Page | null>();
+  function* load(start: number): Parser<Page | null> {
+    for (const old of kept.keys()) if (old + pageBytes <= end) kept.delete(old);
+    if (!kept.has(start)) kept.set(start, yield { start, timeline });
+    return kept.get(start) ?? null;
+  }
+
+  const cursor: Cursor = { position: end, page: null, load };
+  // Recovery checks the headers of the segment and of the page in which it begins (xlogreader.c, ReadPageInternal).
+  for (const unit of [segmentBytes, pageBytes]) {
+    cursor.position = roundDown(end, unit);
+    if ((yield* readBytes(cursor, 1)) === null) return null;
+  }
+  cursor.position = end;
+  while (yield* skipRecord(cursor)) {
+    end = cursor.position;
+    timeline = cursor.page?.timeline ?? timeline;
+  }
+  return end < control.minimumEnd || (yield* hasLaterRecord(cursor, end)) ? null : { end, timeline };
+}
+
+function nameSegment(timeline: number, start: number): string {
+  return `pg_wal/${toHex(timeline)}${toHex(Math.floor(start / 2 ** 32))}${toHex((start % 2 ** 32) / segmentBytes)}`;
+}
+
 /** Returns null if the WAL has a hole, or ends too early for the server to start. @throws StackError */
 export async function findWalEnd(read: ReadDataFiles, control: Control): Promise<WalEnd | null> {
   const known = await readTimelines(read, control);
-  let timeline = control.timeline;
-  let end = control.redo;
-  const listUsable = (): readonly Timeline[] => known.filter(({ id }) => id >= timeline);
-  const cursor: Cursor = { position: end, segment: null, load: (number) => readSegment(read, listUsable(), number) };
-  // Recovery checks the headers of the segment and of the page in which it begins (xlogreader.c, ReadPageInternal).
-  for (const unit of [segmentBytes, pageBytes]) {
-    cursor.position = end - (end % unit);
-    if ((await readBytes(cursor, 1)) === null) return null;
-  }
-  cursor.position = end;
-  while (await skipRecord(cursor)) {
-    end = cursor.position;
-    timeline = cursor.segment?.timeline ?? timeline;
+  const parser = parseRecords(control);
+  let step = parser.next();
+  const findRequest = (segmentStart: number): PageRequest | null =>
+    !step.done && roundDown(step.value.start, segmentBytes) === segmentStart ? step.value : null;
+
+  /** Answers the parser for as long as it asks for pages of this segment. A read that is repeated resumes there. */
+  async function passPages(chunks: AsyncIterable<Buffer>, segmentStart: number, timeline: number): Promise<void> {
+    let chunkStart = segmentStart;
+    let bytes = Buffer.alloc(pageBytes);
+    for await (const chunk of chunks) {
+      for (let request = findRequest(segmentStart); ; request = findRequest(segmentStart)) {
+        if (request === null) return;
+        // The offset is negative if the page began in an earlier chunk.
+        const offset = request.start - chunkStart;
+        if (offset < chunk.length) chunk.copy(bytes, Math.max(0, -offset), Math.max(0, offset));
+        if (offset + pageBytes > chunk.length) break;
+        step = parser.next({ start: request.start, timeline, bytes });
+        bytes = Buffer.alloc(pageBytes);
+      }
+      chunkStart += chunk.length;
+    }
   }
 
-  const isTruncated = cursor.segment !== null && cursor.segment.bytes.length !== segmentBytes;
-  if (isTruncated || end < control.minimumEnd || (await hasLaterRecord(cursor, end))) return null;
+  /** Takes the segment from the newest of the timelines that has it (xlogrecovery.c, XLogFileReadAnyTLI). */
+  async function readSegment(request: PageRequest): Promise<'read' | 'missing' | 'damaged'> {
+    const start = roundDown(request.start, segmentBytes);
+    const usable = known.filter(({ id, begin }) => id >= request.timeline && begin < start + segmentBytes);
+    for (const { id } of usable.toReversed()) {
+      const [file] = await read([nameSegment(id, start)], (chunks) => passPages(chunks, start, id));
+      if (file) return file.size === segmentBytes && findRequest(start) === null ? 'read' : 'damaged';
+    }
+    return 'missing';
+  }
+
+  while (!step.done) {
+    const outcome = await readSegment(step.value);
+    if (outcome === 'damaged') return null;
+    if (outcome === 'missing') step = parser.next(null);
+  }
+  if (step.value === null) return null;
+  const { end, timeline } = step.value;
   return { timelines: known.filter(({ id }) => id <= timeline), end };
 }

@@ -37,7 +37,7 @@ const describeMember = (name: string, argv: readonly string[], folder: string): 
   missingVolume: null,
   readSettings: async () => null,
   readFiles: async (paths, maxBytes = 2 ** 18) =>
-    paths.map((path) => readEntry(path.replace('/data', folder), maxBytes)),
+    paths.map((path) => readEntry(path.replace('/data', folder), Number(maxBytes))),
   findAccess: async () => null,
 });
 
