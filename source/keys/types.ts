@@ -72,8 +72,6 @@ export type KeyBinding = {
   readonly help: string;
   /** The binding changes the stack and is unavailable with --read-only. */
   readonly changesStack?: true;
-  /** This binding gives up its key if the user's settings assign it to another, as the key was once unused. */
-  readonly yieldsKey?: true;
   /** The binding is not offered on a platform without this capability. */
   readonly needs?: UserCapability;
   /** The binding is offered even without `needs` if the user has a command that injects this kind of fault. */

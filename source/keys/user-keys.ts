@@ -28,7 +28,6 @@ function findChordProblem(binding: KeyBinding, chord: string, all: readonly KeyB
   const other = all.find(
     (candidate) =>
       candidate.id !== binding.id &&
-      !candidate.yieldsKey &&
       candidate.chords.includes(chord) &&
       scopesOverlap(binding, candidate),
   );
@@ -59,11 +58,6 @@ export function addUserKeys(
     const problem = chords.map((chord) => findChordProblem(binding, chord, changed)).find((text) => text !== null);
     if (problem !== undefined) return { id, problem };
 
-    // A binding with `yieldsKey` is no conflict. It loses the keys that the user has chosen for this one.
-    for (const [otherIndex, other] of changed.entries()) {
-      if (other.yieldsKey && scopesOverlap(binding, other))
-        changed[otherIndex] = { ...other, chords: other.chords.filter((chord) => !chords.includes(chord)) };
-    }
     changed[index] = { ...binding, chords: [...new Set([...chords, ...binding.chords])] };
   }
 

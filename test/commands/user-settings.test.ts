@@ -49,7 +49,8 @@ test.each(['', '# nothing yet', 'keys:\ntheme:\ndefaults:'])(
 
 test.each([
   ['a key of another binding', 'keys:\n  screen.events: r', /line 2.*list\.restart/],
-  ['one key for two bindings', 'keys:\n  screen.events: b\n  list.logs: b', /line 3.*screen\.events/],
+  ["a pane's key", 'keys:\n  list.page-up: b', /line 2.*pane\.statements/],
+  ['one key for two bindings', 'keys:\n  screen.events: h\n  list.logs: h', /line 3.*screen\.events/],
   ['a harmless key for a change', 'keys:\n  list.restart: d', /line 2.*list\.restart/],
   ['a letter in a text input', 'keys:\n  text.erase: b', /line 2.*text\.erase/],
   ['a key that terminals do not send', 'keys:\n  list.logs: cmd+l', /line 2.*list\.logs/],
@@ -59,5 +60,5 @@ test.each([
   ['a duplicate', 'theme: {}\ntheme: {}', /line 2.*theme/],
 ])('%s is reported with its line, and no key is added', async (_, text, message) => {
   await expect(apply(text)).rejects.toMatchObject({ kind: 'usage', message: expect.stringMatching(message) });
-  expect(bindingOf('b')).toMatchObject({ binding: { id: 'pane.statements' } });
+  expect(bindingOf('h')).toBeNull();
 });

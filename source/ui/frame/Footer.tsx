@@ -197,7 +197,7 @@ function listUsefulKeys(
   };
 
   const toDisplayed = (binding: KeyBinding) => {
-    if (binding.chords.length === 0 || !isUseful(binding) || isBindingUnsupported(binding, model)) return null;
+    if (!isUseful(binding) || isBindingUnsupported(binding, model)) return null;
     if (mainIntents.includes(binding.intent.ui))
       return { ...binding, hint: { ...binding.hint, priority: mainKeyPriority } };
     if (state.pane === topologyPane && binding.intent.ui === 'topology') return { ...binding, hint: tablesHint };

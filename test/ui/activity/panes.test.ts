@@ -1,6 +1,4 @@
 import { expect, test, vi } from 'vitest';
-import { keyBindings } from '../../../source/keys/bindings.ts';
-import { addUserKeys } from '../../../source/keys/user-keys.ts';
 import { createStore } from '../../../source/monitor/store.ts';
 import type { SessionsState } from '../../../source/systems/contract/sessions.ts';
 import { AmountWindow } from '../../../source/systems/contract/statements.ts';
@@ -44,12 +42,6 @@ test("a statement's details do not restart the figures", async () => {
   screen.type('\r');
   await screen.until(/mean time/);
   expect(sessions.watch).toHaveBeenCalledOnce();
-});
-
-test('a key that the user has configured keeps its meaning', () => {
-  const table = [...keyBindings];
-  expect(addUserKeys({ 'list.page-up': ['b'] }, table)).toBeNull();
-  expect(table.filter(({ chords }) => chords.includes('b')).map(({ id }) => id)).toEqual(['list.page-up']);
 });
 
 test('statements leave the window after 30 s', () => {
