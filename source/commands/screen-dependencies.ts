@@ -1,5 +1,6 @@
 /** Connects the screen's features, such as drills, actions, consoles and logs, to the code that implements them. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { ignoreError } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { enableOptimizingCompiler } from '../base/low-memory.ts';
@@ -12,6 +13,7 @@ import { createServiceReader } from '../evidence/services/reader.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { DrillReason } from '../model/drills/report.ts';
+import { createStore } from '../monitor/store.ts';
 import { createTimeTravel } from '../monitor/time-travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { platformTraitsAt } from '../platform/address.ts';
@@ -25,7 +27,7 @@ import type {
 import type { Action, ActionController } from '../systems/contract/actions/types.ts';
 import type { Doctor } from '../systems/contract/diagnosis/check.ts';
 import type { DrillController, DrillMonitor, JournalEntry } from '../systems/contract/drills/types.ts';
-import type { StackSwitcher, UiDependencies } from '../ui/dependencies.ts';
+import type { Checkout, CheckoutStore, StackSwitcher, UiDependencies } from '../ui/dependencies.ts';
 import { defaultRate, type ScreenFlags, terminalNotificationKinds } from './flags.ts';
 import { createRecordingControls, stopRecordingOnExit } from './recording/recording-controls.ts';
 
@@ -89,6 +91,7 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
       recording,
       isByAddress: flags.config !== undefined || flags.host?.startsWith(startAddressPrefix) === true,
       readOtherFolder: monitor.readOtherFolder,
+      checkout: followCheckout(options),
       addressTitle: await findAddressTitle(flags.host),
       stacks: platformTraitsAt(flags.host).canListStacks ? createLazyStackSwitcher(options) : null,
     },
@@ -99,6 +102,28 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
       await Promise.all([stopRecordingOnExit(recording, print), stopAlerts?.(), getFileWatcher()?.close(print)]);
     },
   };
+}
+
+/** Looks at the project's folder after each poll, so that a switch of the branch needs no timer of its own. */
+function followCheckout({ env, monitor }: ScreenDependenciesOptions): CheckoutStore {
+  const store = createStore<Checkout>();
+  let git: typeof import('../platform/git.ts') | undefined;
+  let lastStamp = '';
+
+  async function update(): Promise<void> {
+    const folder = monitor.readFolder();
+    if (folder === null) return;
+    git ??= await import('../platform/git.ts');
+    const stamp = `${folder} ${git.readHeadStamp(env, folder)}`;
+    if (stamp === lastStamp) return;
+
+    lastStamp = stamp;
+    const next = { folder: git.nameCheckout(env, folder), branch: await git.readBranch(env, folder) };
+    if (stamp === lastStamp && !isDeepStrictEqual(next, store.get())) store.publish(next);
+  }
+
+  monitor.store.subscribe(() => void update().catch(ignoreError('read the branch')));
+  return store;
 }
 
 async function startAlerts(options: ScreenDependenciesOptions): Promise<() => Promise<void>> {

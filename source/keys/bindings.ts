@@ -64,7 +64,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'list.watch', chords: ['W'], scope: 'list', intent: { ui: 'act', actions: ['stack.watch', 'stack.unwatch'] }, changesStack: true, needs: 'lifecycle',
     label: 'watch files', help: 'Start or stop watching the files, if the project declares develop.watch (asks for confirmation)', hint: { priority: 5, label: 'watch' } },
   { id: 'list.snapshots', chords: ['V'], scope: 'list', intent: { ui: 'act', actions: ['stack.snapshots'] }, changesStack: true, needs: 'lifecycle',
-    label: 'snapshots', help: "List the snapshots of the project's volumes, to save, restore or delete one", hint: { priority: 4 } },
+    label: 'snapshots', help: "List the snapshots of the project's volumes, to save, restore or delete one", hint: { priority: 4, label: 'snapshot' } },
   { id: 'list.shell', chords: ['e'], scope: 'list', intent: { ui: 'console', of: 'shell' }, changesStack: true, needs: 'exec',
     label: 'shell', help: 'Open a shell in the container; exit the shell to return to paws-top', hint: { priority: 58 } },
   { id: 'list.console', chords: ['E'], scope: 'list', intent: { ui: 'console', of: 'client' }, changesStack: true,
@@ -170,6 +170,8 @@ export const keyBindings: readonly KeyBinding[] = [
 
   { id: 'finding.act', chords: ['enter'], scope: 'finding', intent: { ui: 'finding-act' }, changesStack: true,
     label: 'apply fix', help: 'Open the action that fixes the problem (asks for confirmation), or repeat its failed GET request' },
+  { id: 'finding.repeat', chords: ['r'], scope: 'finding', intent: { ui: 'finding-repeat' }, changesStack: true,
+    label: 'repeat request', help: 'Repeat the failed GET request, to see whether a fix has worked' },
   { id: 'finding.copy', chords: ['c'], scope: 'finding', intent: { ui: 'finding-copy' },
     label: 'copy fix', help: 'Copy a command of the fix to the clipboard; press again for the next one', hint: { priority: 91 } },
   { id: 'finding.next', chords: ['right'], scope: 'finding', intent: { ui: 'finding-step', by: 1 },
@@ -208,7 +210,7 @@ export const keyBindings: readonly KeyBinding[] = [
   { id: 'client.trace', chords: ['i'], scope: 'global', intent: { ui: 'trace' }, changesStack: true, needs: 'lifecycle',
     label: 'trace', help: 'Attach to the selected client and list its statements (asks for confirmation), or show the trace', hint: { priority: 73 } },
   { id: 'drill.menu', chords: ['!'], scope: 'global', intent: { ui: 'break' }, changesStack: true,
-    label: 'drills', help: 'Choose a failure drill to run, or show the running drill', hint: { priority: 65 } },
+    label: 'drills', help: 'Choose a failure drill to run (type to search), or show the running drill', hint: { priority: 65 } },
   { id: 'drill.heal', chords: ['H'], scope: 'global', intent: { ui: 'heal' }, changesStack: true,
     label: 'heal now', help: 'Undo all remaining faults and stop any running drill (asks for confirmation), or detach from a client' },
   { id: 'stack.profiles', chords: ['P'], scope: 'global', intent: { ui: 'profiles' }, changesStack: true, needs: 'clientEnvironment',
@@ -268,7 +270,7 @@ export const keyBindings: readonly KeyBinding[] = [
     label: 'faster', help: 'Double the replay speed' },
 
   { id: 'drill.choose', chords: ['enter'], scope: 'drill', intent: { ui: 'choose' }, changesStack: true,
-    label: 'choose', help: 'Run the selected drill (asks for confirmation), or show why it cannot run', hint: { priority: 90 } },
+    label: 'choose', help: 'Run the selected drill (asks for confirmation), or show why it cannot run', hint: { priority: 90, label: 'show plan' } },
   { id: 'drill.details', chords: ['right'], scope: 'drill', intent: { ui: 'drill-details' },
     label: 'more details', help: 'Show the next page of the details of the selected drill' },
 

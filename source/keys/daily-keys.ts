@@ -12,11 +12,11 @@ export const dailyKeys: readonly { readonly id: string; readonly help: string }[
   { id: 'list.rebuild', help: 'Rebuild the service' },
   { id: 'list.shell', help: 'Open a shell in the container' },
   { id: 'list.console', help: 'Open psql, redis-cli or etcdctl' },
+  { id: 'list.snapshots', help: 'Save or restore the data' },
   { id: 'list.up-project', help: 'Start the project' },
   { id: 'list.apply', help: "Apply the Compose files' changes" },
   { id: 'stack.profiles', help: 'Switch profiles, or take it all down' },
   { id: 'drill.menu', help: 'Run a failure drill' },
   { id: 'screen.palette', help: 'Search for any command by name' },
-  { id: 'screen.back', help: 'Go back' },
   { id: 'screen.quit', help: 'Close the view, or quit' },
 ];

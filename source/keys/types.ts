@@ -1,4 +1,3 @@
-import type { Finding } from '../base/finding.ts';
 import type { ProjectCommand } from '../base/project-command.ts';
 import type { CutKind, RelayFault } from '../model/drills/rehearsal.ts';
 import type { UserCapability } from '../platform/platform.ts';
@@ -49,8 +48,8 @@ export type KeyIntent =
   | { readonly ui: 'switch'; readonly flags: readonly string[] }
   /** Shows a root cause with its fix, opens the action that fixes it, copies the fix, or shows another cause. */
   | { readonly ui: 'finding' | 'finding-act' | 'finding-copy' }
-  /** Sends the finding's failed GET request again. */
-  | { readonly ui: 'repeat-request'; readonly finding: Finding }
+  /** Sends the shown finding's failed GET request again. */
+  | { readonly ui: 'finding-repeat' }
   | { readonly ui: 'finding-step'; readonly by: 1 | -1 }
   | DrillIntent
   | LogIntent
@@ -95,6 +94,8 @@ export type ActionIntent =
   | Readonly<{ ui: 'act'; actions: readonly string[]; on?: readonly ActionTarget[]; input?: string }>
   /** Asks the running action to stop at its next safe point. */
   | { readonly ui: 'action-stop' }
+  /** Shows the result of the action that has failed while its panel was hidden. */
+  | { readonly ui: 'action-result' }
   /** Shows or hides the commands of the open dialog's plan. */
   | { readonly ui: 'action-commands' }
   /** Picks the open dialog's choice with this id, which shows another plan. */

@@ -26,10 +26,7 @@ function findChordProblem(binding: KeyBinding, chord: string, all: readonly KeyB
     return `"${chord}" never changes the stack; choose another key for ${binding.id}`;
 
   const other = all.find(
-    (candidate) =>
-      candidate.id !== binding.id &&
-      candidate.chords.includes(chord) &&
-      scopesOverlap(binding, candidate),
+    (candidate) => candidate.id !== binding.id && candidate.chords.includes(chord) && scopesOverlap(binding, candidate),
   );
   return other === undefined
     ? null

@@ -38,6 +38,14 @@ export function createLogBuffer(bounds: LogBufferBounds): LogBuffer {
       return order.size;
     },
     slotAt: order.slotAt,
+    countEntries(from, to) {
+      let count = 0;
+      for (let position = from; position < to; position += 1) {
+        const slot = order.slotAt(position);
+        if (head[slot] === slot) count += 1;
+      }
+      return count;
+    },
     positionOf: (line) => (contains(line) ? order.search((slot) => isBefore(slot, line.slot)) : null),
     positionAt: (moment) => order.search((slot) => readColumnValue(entryMs, slot) < moment),
     idOf: (slot) => ({ slot, seq: readColumnValue(seq, slot) }),

@@ -60,6 +60,8 @@ export type LogBuffer = {
   /** Number of lines that have a position. */
   readonly size: number;
   slotAt(position: number): number;
+  /** Counts the entries that begin at the positions `from` to `to`, which is exclusive. */
+  countEntries(from: number, to: number): number;
   /** Returns the line's current position, or null if it has been evicted. */
   positionOf(line: LogLineId): number | null;
   /** Returns the first position at or after a time, or `size` if there is none. */

@@ -70,6 +70,8 @@ export type DiscoveredStack = {
   readonly accepted?: ProjectFile['accepted'];
   /** Set for the stack that is included with paws-top. */
   readonly shipped?: true;
+  /** The folder of the project's Compose files, if they are the user's and are on this machine. */
+  readonly folder?: string;
   /** Set for the screen if the project belongs to this other folder, so that a command would refuse to change it. */
   readonly otherFolder?: string | null;
   /** The delay before repeating discovery, because a member may still appear in a container that has just started. */

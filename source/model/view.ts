@@ -17,6 +17,8 @@ export type StackView = {
   readonly isIdle?: boolean;
   /** True until the first inspection has ended. So far, the verdict says nothing about the clients. */
   readonly awaitsInspection?: boolean;
+  /** True while the project has not been ok since it was last stopped, and its start has neither failed nor stalled. */
+  readonly isComingUp?: boolean;
 };
 
 /** Bounded series of metric averages, oldest first; null means no data. Keys: `cpu:NAME`, `tps:NAME`, `ops:NAME` … */

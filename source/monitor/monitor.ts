@@ -83,6 +83,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     followLogs: monitor.inspector.followLogs,
     readPlatform: () => monitor.readPlatform(),
     listProjectCommands: () => monitor.listProjectCommands(),
+    readFolder: () => monitor.readFolder(),
     readOtherFolder: () => monitor.readOtherFolder(),
     slowDownWhen: monitor.idle.slowDownWhen,
     sampleOnly: (names) => monitor.sampleOnly(names),
@@ -280,6 +281,10 @@ class StackMonitor {
 
   listProjectCommands(): readonly ProjectCommand[] {
     return this.#discovery.stack?.commands ?? [];
+  }
+
+  readFolder(): string | null {
+    return this.#discovery.stack?.folder ?? null;
   }
 
   readOtherFolder(): string | null {
@@ -518,6 +523,7 @@ class StackMonitor {
       history: this.#history,
       isIdle,
       awaitsInspection: this.#awaitsInspection(current),
+      isComingUp: this.#startAndStop?.isComingUp === true,
     });
   }
 

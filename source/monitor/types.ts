@@ -117,6 +117,8 @@ export type Monitor = {
   listProjectCommands(): readonly ProjectCommand[];
   /** Returns the other folder that the project belongs to, or null. */
   readOtherFolder(): string | null;
+  /** Returns the folder of the user's Compose project; null for any other stack. */
+  readFolder(): string | null;
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** Makes the next poll measure the containers' CPU and traffic from now on. */

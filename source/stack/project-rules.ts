@@ -18,7 +18,7 @@ const cleanExitCodes: readonly (number | null)[] = [0, 130, 143];
 const killedExitCode = 137;
 const liveStates: readonly Container['state'][] = ['running', 'paused', 'restarting'];
 /** Once any container has run for this long, the project no longer counts as starting. */
-const maxStartMs = 120_000;
+export const maxStartMs = 120_000;
 
 export function describeProject(snapshot: Snapshot): ProjectStatus | null {
   return snapshot.project === undefined ? null : { state: findState(snapshot), profiles: snapshot.project.profiles };

@@ -36,6 +36,10 @@ export class StartAndStopTracker {
     this.#stops = stops;
   }
 
+  get isComingUp(): boolean {
+    return this.#isComingUp;
+  }
+
   /** Takes each report with the events that led to it, and returns the events to log. */
   follow(report: Report, events: readonly ChangeEvent[], at: number): readonly ChangeEvent[] {
     const previous = this.#previous;

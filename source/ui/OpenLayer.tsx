@@ -35,7 +35,15 @@ function OpenPage({ layer, model }: OpenLayerProps<PageLayer | undefined>) {
         return <ActivityDetails layer={layer} {...shown} sessions={sessions} logFeed={logFeed} />;
       return <DetailPage layer={layer} {...shown} description={model.description} />;
     case 'finding':
-      return <FindingPage layer={layer} {...shown} actions={actions} drills={drills} />;
+      return (
+        <FindingPage
+          layer={layer}
+          {...shown}
+          actions={actions}
+          drills={drills}
+          projectCommands={model.projectCommands ?? []}
+        />
+      );
     case 'events':
       return <EventsPage layer={layer} {...shown} doctor={doctor} />;
     case 'help':

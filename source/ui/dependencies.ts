@@ -17,6 +17,10 @@ import type { ThemeSettings } from '../text/theme.ts';
 
 export type ScreenPreferences = { readonly theme: ThemeSettings; readonly opensOnTopology: boolean };
 
+/** Where the project's files are. `folder` is ready to show, with `~` for the home folder. */
+export type Checkout = { readonly folder: string; readonly branch: string | null };
+export type CheckoutStore = { get(): Checkout | null; subscribe(listener: () => void): () => void };
+
 export type StackSwitcher = {
   list(): Promise<readonly StackChoice[]>;
   /** Makes paws-top start again with these flags when the screen closes. */
@@ -49,6 +53,8 @@ export type UiDependencies = {
   readonly isByAddress: boolean;
   /** Returns the other folder that the project belongs to, so that changes are refused; null if there is none. */
   readonly readOtherFolder: () => string | null;
+  /** Its value changes only when the folder or the branch does. */
+  readonly checkout: CheckoutStore;
   /** The database and host of the address that the user gave, if any. */
   readonly addressTitle: string | null;
 };
@@ -71,6 +77,7 @@ export const noUiDependencies: UiDependencies = {
   stacks: null,
   isByAddress: false,
   readOtherFolder: () => null,
+  checkout: { get: () => null, subscribe: () => () => {} },
   addressTitle: null,
 };
 

@@ -104,7 +104,8 @@ function canAccept(top: Layer | undefined): boolean {
   if (top?.kind === 'confirm') return top.plan.missing.length === 0;
   if (top?.kind === 'action') return top.preview !== null && top.preview.refused === null;
   if (top?.kind === 'attach') return top.plan !== null;
-  if (top?.kind === 'action-progress' || top?.kind === 'dialog') return false;
+  // The drill menu has its own binding for Enter.
+  if (top?.kind === 'action-progress' || top?.kind === 'dialog' || top?.kind === 'drills') return false;
   if (top?.kind === 'heal') return top.stage !== 'healing';
   return top?.kind !== 'leave';
 }

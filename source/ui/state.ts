@@ -11,6 +11,7 @@ import {
   activeTableId,
   clampIndex,
   closeTopLayer,
+  type Layer,
   type LayerOfKind,
   moveRowSelection,
   replaceTopLayer,
@@ -109,6 +110,10 @@ const nextSpan = { '10m': '2h', '2h': '24h', '24h': '10m' } as const;
 export const insertText = (state: UiState, text: string): UiState =>
   editText(withoutLogMessage(state), (before) => (state.typing === 'replace' ? text : before + text));
 
+/** In these menus, every printable key is typed into the search. */
+const isSearchableMenu = (layer: Layer | undefined): layer is LayerOfKind<'palette' | 'actions' | 'drills'> =>
+  layer?.kind === 'palette' || layer?.kind === 'actions' || layer?.kind === 'drills';
+
 /** Edits the top layer's input (`typed`) if it has one, and otherwise the active filter. */
 function editText(before: UiState, change: (text: string) => string): UiState {
   // After any edit, `replace` becomes ordinary typing.
@@ -122,10 +127,13 @@ function editText(before: UiState, change: (text: string) => string): UiState {
     const selectedIndexes = { ...state.selectedIndexes, [state.pane]: 0 };
     return { ...state, selectedIndexes, filters: { ...state.filters, [state.pane]: filter } };
   }
-  if (layer.kind === 'palette' || layer.kind === 'actions')
-    return replaceTopLayer(state, { ...layer, filter, index: 0 });
-  if (layer.kind === 'drills' || layer.kind === 'sessions' || layer.kind === 'trace')
-    return replaceTopLayer(state, { ...layer, filter });
+  if (isSearchableMenu(layer)) {
+    // A list's search begins with `/`, so users type it in a menu too.
+    const search = filter.replace(/^\//, '');
+    const bestMatch = layer.kind === 'drills' ? { drill: null, detailsStep: 0 } : { index: 0 };
+    return search === layer.filter ? state : replaceTopLayer(state, { ...layer, ...bestMatch, filter: search });
+  }
+  if (layer.kind === 'sessions' || layer.kind === 'trace') return replaceTopLayer(state, { ...layer, filter });
   if (layer.kind === 'log')
     return replaceTopLayer(state, { ...layer, filter, onlyMatches: layer.onlyMatches && filter !== '' });
   return 'filter' in layer ? replaceTopLayer(state, { ...layer, filter, top: 0 }) : state;
@@ -152,9 +160,9 @@ export const isChangingStack = ({ drill, action }: Pick<ScreenLayout, 'drill' | 
  */
 function goBack(state: UiState, layout: ScreenLayout): UiState {
   const topLayer = state.layers.at(-1);
-  // Apart from the drill screen, a layer without a filter closes at once, and so do the two searchable menus.
+  // Apart from the drill screen, a layer without a filter closes at once, and so do the searchable menus.
   const isDialog = topLayer !== undefined && topLayer.kind !== 'drill' && !('filter' in topLayer);
-  if (isDialog || topLayer?.kind === 'palette' || topLayer?.kind === 'actions') return closeTopLayer(state);
+  if (isDialog || isSearchableMenu(topLayer)) return closeTopLayer(state);
   if (state.typing) return { ...state, typing: false };
   if (activeFilterText(state) !== '') return editText(state, () => '');
   if (state.isPaused) return { ...state, isPaused: false };

@@ -43,7 +43,9 @@ export type Problem = {
 
 export function parseClaims(screen: string): Claims {
   const [header = '', secondLine = ''] = screen.split('\n');
-  const entries = [...header.matchAll(/\b(etcd|pg|redis|sentinel) (?:can lose )?(\d+|✖)/g)];
+  // A wide header says `etcd can lose 1`, and a narrower one `can lose 1 etcd, 1 pg`.
+  const longForm = header.replaceAll(/(\d+) (etcd|pg|redis|sentinel)\b/g, '$2 can lose $1');
+  const entries = [...longForm.matchAll(/\b(etcd|pg|redis|sentinel) (?:can lose )?(\d+|✖)/g)];
   return {
     verdict: /^ \S ([A-Z]+)\b/.exec(header)?.[1] ?? 'none',
     systems: Object.fromEntries(
@@ -103,7 +105,9 @@ export const judgeLeaders = (observation: Observation): Problem[] =>
 function judgeOutage({ verdict, systems: claimed, firstReason }: Claims, observation: Observation): Problem[] {
   const { canWrite, containers } = observation;
   const failing = stores.filter((store) => !canWrite[store]);
-  const saysDown = verdict === 'DOWN' || (verdict === 'STOPPED' && !Object.values(containers).some(isUp));
+  // Like DOWN, STARTING promises the clients nothing. A start that stalls loses that title by itself.
+  const saysDown =
+    verdict === 'DOWN' || verdict === 'STARTING' || (verdict === 'STOPPED' && !Object.values(containers).some(isUp));
   if (failing.length > 0 && !saysDown)
     return [{ code: 'missed-outage', text: `${verdict}, but the client cannot write to ${failing.join(' and ')}` }];
 

@@ -1,7 +1,9 @@
 /** Two fixed sequences for the gate. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { prepareLeaseExpiry } from '../helpers/patroni-cluster.ts';
 import { ensureStack, okReport } from '../helpers/stack.ts';
+import { waitForReadyDrill } from '../ui/terminal/live-screen.ts';
 import { openSeries, type Series } from './series.ts';
 
 let series: Series;
@@ -40,11 +42,8 @@ test('after a power cut, f and one confirmation bring all data back, and a leade
   const expireLeaseAfterKill = await prepareLeaseExpiry();
   terminal.press('!');
   await terminal.waitFor(/Failure drills ── \d+ drills/);
-  terminal.press('/');
   terminal.press('patroni-leader-kill');
-  await terminal.waitFor(/── patroni-leader-kill ─/);
-  terminal.press('Enter');
-  await terminal.waitFor(/\byes │/);
+  await waitForReadyDrill(terminal, 'patroni-leader-kill');
   terminal.press('Enter');
   const question = /Type (patroni\d) and press Enter/;
   await terminal.waitFor(question, 45_000);

@@ -17,10 +17,8 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('say Kill the Patroni leader, for real');
   await press('!', /Failure drills ── [1-9]\d* drills/, 15_000);
   cue('hold 600');
-  await press('/', /Esc stop typing/);
-  await type('leader-kill');
-  await waitFor(new RegExp(`── ${drill} ─`));
-  await press('Enter', /\byes │/, 15_000);
+  await type('patroni leader kill');
+  await waitFor(new RegExp(`READY │\\n.*\\byes │[^]*── ${drill} ─`), 15_000);
   cue('say The plan predicts the downtime before anything happens');
   cue('hold 1800');
   await press('Enter', /Type patroni\d and press Enter/);

@@ -31,7 +31,8 @@ const { preview, run } = toWork(({ input }) => {
 async function previewList({ dependencies }: ActionContext): Promise<ActionPreview> {
   const project = await readServices(dependencies);
   const list = await listSnapshots(dependencies, project, { signal });
-  const rows = selectSnapshots(list.snapshots, project).map((own) => describeSnapshot(own, project.origin, Date.now()));
+  const snapshots = selectSnapshots(list.snapshots, project);
+  const rows = snapshots.map((own) => describeSnapshot(own, project.origin, Date.now()));
   const widthOf = (column: keyof (typeof rows)[number]): number =>
     Math.min(maxCellWidth, Math.max(...rows.map((row) => displayWidth(row[column]))));
   const choices = rows.map(({ name, branch, age, size }): ActionChoice => {
@@ -45,6 +46,12 @@ async function previewList({ dependencies }: ActionContext): Promise<ActionPrevi
   });
 
   const effects = [rows.length === 0 ? 'There is no snapshot yet.' : 'Choose a snapshot to restore or delete it.'];
+  // Each restore saves an automatic snapshot, which is then the newest, but not the state that the user returns to.
+  const newest = snapshots.findIndex(
+    ({ kind, branch }) => kind === 'manual' && branch !== null && branch === project.branch,
+  );
+  const leading = newest === -1 ? [] : choices.splice(newest, 1);
+  if (leading.length > 0) effects.push(`The first is the newest that you saved on the branch ${project.branch}.`);
   if (list.snapshots.length > 0) effects.push(describeDiskUse(list));
   if (list.snapshots.length > rows.length) effects.push('`paws-top snapshot list` also shows those of other folders.');
   if (list.prunable.length > 0)
@@ -54,7 +61,7 @@ async function previewList({ dependencies }: ActionContext): Promise<ActionPrevi
     effects,
     isQuestion: true,
     commands: [],
-    choices: [{ id: 'save', label: 'save a new snapshot …', prompt }, ...choices],
+    choices: [...leading, { id: 'save', label: 'save a new snapshot …', prompt }, ...choices],
   });
 }
 

@@ -17,14 +17,19 @@ export function keepLine(lines: string[], line: string): void {
   if (lines.push(line) > keptLineCount) lines.splice(keptLineCount / 2, keptLineCount / 4, '…');
 }
 
-/** Returns the index at which a reader should begin: just above the first error, or else near the end. */
-function findStart(lines: readonly string[]): number {
+/** Returns the index of the failed step's first error, or -1. */
+function findFirstError(lines: readonly string[]): number {
   // An earlier step has succeeded, whatever it printed. BuildKit numbers its lines, and the classic builder its steps.
   const failed = lines.map((line) => /^(#\d+ )ERROR\b/.exec(line)?.[1]).find(Boolean);
   const stepStart = lines.findLastIndex((line) => /^Step \d+\/\d+ : /.test(line));
   // BuildKit begins a step with its command, as in `#5 [web 2/2] RUN …`, which may itself speak of errors.
   const isOutput = (line: string): boolean => line.startsWith(failed ?? '') && !/^#\d+ \[/.test(line);
-  const first = lines.findIndex((line, index) => index > stepStart && isOutput(line) && errorPattern.test(line));
+  return lines.findIndex((line, index) => index > stepStart && isOutput(line) && errorPattern.test(line));
+}
+
+/** Returns the index at which a reader should begin: just above the first error, or else near the end. */
+function findStart(lines: readonly string[]): number {
+  const first = findFirstError(lines);
   return first === -1 ? lines.length : Math.max(0, first - 2);
 }
 
@@ -49,7 +54,7 @@ export async function createBuildError(
       ignoreError("store a build's output"),
     );
   const named = (lines.length > shownLineCount && (await store())) || [];
-  const whole = { lines: [...lines, ...named], start: findStart(lines) };
+  const whole = { lines: [...lines, ...named], start: findStart(lines), firstError: findFirstError(lines) };
   return new OutputError('rejected.command-failed', summary, [...excerptOutput(lines), ...named], whole);
 }
 

@@ -2,8 +2,8 @@
 import { join, posix, resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
-import { createSubprocessRunner } from '../../base/process/run.ts';
 import { shell } from '../../base/quoting.ts';
+import { askGit } from '../../platform/git.ts';
 import { isSamePath } from '../../platform/host-paths.ts';
 import { isWithinFolder } from '../../platform/storage.ts';
 
@@ -11,12 +11,6 @@ import { isWithinFolder } from '../../platform/storage.ts';
 export type Origin = { readonly folder: string; readonly repository: string | null };
 
 type Named = { readonly name: string; readonly origin?: Origin | undefined };
-
-/** Returns the lines of git's output; none outside a repository, or without git. */
-async function askGit(env: NodeJS.ProcessEnv, folder: string, args: readonly string[]): Promise<readonly string[]> {
-  const { exitCode, stdout } = await createSubprocessRunner(env)(['git', '-C', folder, ...args], { timeoutMs: 5_000 });
-  return exitCode === 0 ? stdout.split('\n') : [];
-}
 
 export async function readOrigin(env: NodeJS.ProcessEnv, folder: string | undefined): Promise<Origin | undefined> {
   if (folder === undefined) return undefined;
@@ -27,13 +21,6 @@ export async function readOrigin(env: NodeJS.ProcessEnv, folder: string | undefi
     '--show-prefix',
   ]);
   return { folder, repository: common === undefined ? null : join(common, prefix) };
-}
-
-/** Also null with a detached HEAD. */
-export async function readBranch(env: NodeJS.ProcessEnv, folder: string | undefined): Promise<string | null> {
-  const [branch] =
-    folder === undefined ? [] : await askGit(env, folder, ['symbolic-ref', '--quiet', '--short', 'HEAD']);
-  return branch === undefined ? null : sanitizeLine(branch.trim());
 }
 
 /** Returns the folder of a snapshot that is another project's; null if it is this one's, or if it does not say. */

@@ -9,13 +9,14 @@ import { type ResolvedLaunchService, resolveServices } from '../../platform/comp
 import { readLaunch } from '../../platform/compose/project/launch.ts';
 import { listMounts, listNextMounts, type Mounts } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import { readBranch } from '../../platform/git.ts';
 import type { ImageDetails, Platform } from '../../platform/platform.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import type { ReadContainerFile } from '../../systems/find/discovery-types.ts';
 import { createNextReader, predictStartup } from '../compose/next-container.ts';
 import { policyOfContainer, withOrigin } from '../included/policy.ts';
-import { type Origin, readBranch, readOrigin } from './origin.ts';
+import { type Origin, readOrigin } from './origin.ts';
 import { openVolumes } from './store.ts';
 
 /** A container of the project, or a service that has none. */

@@ -73,6 +73,14 @@ function listEntries(layer: MenuLayer, model: MenuModel): readonly MenuEntry[] {
   return [...suggested, ...projectCommands, ...others, ...commands];
 }
 
+/** Leads to the result of an action that has failed while its panel was hidden. */
+function listUnreadFailure({ of, filter, note }: MenuLayer, { actions }: MenuModel): readonly MenuCommand[] {
+  const progress = actions?.progress;
+  if (progress?.stage !== 'failed' || of === 'commands' || filter !== '' || note === loadingProfilesText) return [];
+  const description = `${progress.action.label}: ${progress.result ?? 'failed'}`;
+  return [{ group: 'failed', name: 'Show why', description, intent: { ui: 'action-result' } }];
+}
+
 function describeEmptyMenu({ filter, note }: MenuLayer, { view }: MenuModel): string {
   if (note === loadingProfilesText) return '';
   if (filter !== '') return 'no action matches';
@@ -88,7 +96,7 @@ const detailLineCount = 2;
 const minLinesForDetails = 13;
 
 export function ActionMenu({ layer, ...model }: LayerProps<'actions'> & MenuModel) {
-  const all = listEntries(layer, model);
+  const all = [...listUnreadFailure(layer, model), ...listEntries(layer, model)];
   useKeyLayout({ menuEntries: all });
   const { columns: innerWidth, lines } = useMenuInside();
   const showsDetails = lines >= minLinesForDetails || layer.of === 'commands' || all.length + detailLineCount <= lines;

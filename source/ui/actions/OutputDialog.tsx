@@ -8,6 +8,7 @@ import { useKeyLayout } from '../components/key-layout.ts';
 import { Lines } from '../components/Line.tsx';
 
 export const outputBullet = span('│ ', 'faint');
+const errorBullet = span('│ ', 'bad');
 const maxLineLength = 10_000;
 
 type Props = Readonly<{ title: Spans; output: WholeOutput; top: number | null; footer: ReactNode }>;
@@ -17,8 +18,10 @@ export function OutputDialog({ title, output, top, footer }: Props) {
   const { columns, lines } = useDialogInside();
   const [footerRef, footerLines] = useHeight();
   const { rows, start } = useMemo(() => {
-    const wrapped = output.lines.map((line) =>
-      wrapText(sanitizeText(line, maxLineLength), columns - outputBullet.text.length),
+    const wrapped = output.lines.map((line, index) =>
+      wrapText(sanitizeText(line, maxLineLength), columns - outputBullet.text.length).map(
+        (row): Spans => (index === output.firstError ? [errorBullet, span(row, 'strong')] : [outputBullet, span(row)]),
+      ),
     );
     return { rows: wrapped.flat(), start: wrapped.slice(0, output.start).flat().length };
   }, [output, columns]);
@@ -33,7 +36,7 @@ export function OutputDialog({ title, output, top, footer }: Props) {
   const corner = maxTop === 0 ? '' : `${from + 1}-${from + shown.length} of ${rows.length}: PgUp PgDn`;
   return (
     <Panel title={fitSpans(title, columns - corner.length - 1)} corner={corner}>
-      <Lines lines={shown.map((row) => [outputBullet, span(row)])} />
+      <Lines lines={shown} />
       <Box ref={footerRef} flexDirection="column">
         {footer}
       </Box>

@@ -27,6 +27,7 @@ import {
   openActionMenuOrProgress,
   openActionPrompt,
   reopenActionDialog,
+  reopenActionProgress,
   showActionProgress,
   submitActionDialog,
   toggleDialogCommands,
@@ -56,6 +57,7 @@ export const actionsFeature: Feature = {
     },
     profiles: { isAvailable: ({ actions }) => actions },
     act: { isAvailable: ({ actions }) => actions, isEnabled: canActOnRow },
+    'action-result': { isAvailable: ({ actions }) => actions, reduce: reopenActionProgress },
     'action-variant': {
       isAvailable: ({ actions }) => actions,
       isEnabled: (state, { id }) => findVariant(state, id) !== null,
@@ -177,7 +179,7 @@ function reopenIfStackChanged({ actions, state, setState }: ActionContext): void
 function openMenu({ actions, state, setState, layout, view }: ActionContext, of: 'selection' | 'profiles'): void {
   const subjects = of === 'selection' ? markedOrSelectedTargets(state(), layout(), view()) : [];
   const note = of === 'profiles' && !hasProfiles(actions) ? loadingProfilesText : null;
-  // Dismiss a hidden successful action, so that the menu opens. A failed action stays until the user has read it.
+  // A hidden success needs no reading. A failure stays in the header and in the menu until the user has opened it.
   const showsProgress = state().layers.some(({ kind }) => kind === 'action-progress');
   if (actions.progress.get()?.stage === 'done' && !showsProgress) actions.dismiss();
   setState(openActionMenuOrProgress(state(), of, subjects, actionRunStatus(actions.progress.get()), note));

@@ -50,7 +50,7 @@ const closeActionLayers = (state: UiState): UiState => ({
   layers: state.layers.filter(({ kind }) => !actionLayerKinds.includes(kind)),
 });
 
-/** Handles `x` or `P`: opens the menu or, if an action is running or its result is waiting, toggles its progress panel. */
+/** Handles `x` or `P`: closes an action's panel, shows that of a running action, or else opens the menu. */
 export function openActionMenuOrProgress(
   state: UiState,
   of: 'selection' | 'profiles',
@@ -58,12 +58,13 @@ export function openActionMenuOrProgress(
   runStatus: ScreenLayout['action'],
   note: string | null = null,
 ): UiState {
-  const topKind = state.layers.at(-1)?.kind;
-  if (runStatus === null)
-    return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
-  if (topKind === 'action-progress') return closeTopLayer(state);
-  return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
+  if (runStatus !== null && state.layers.at(-1)?.kind === 'action-progress') return closeTopLayer(state);
+  if (runStatus === 'running') return reopenActionProgress(state);
+  return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
 }
+
+export const reopenActionProgress = (state: UiState): UiState =>
+  toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
 
 /** While this text is shown, the profile menu has no entries, so that an early Enter cannot pick the wrong one. */
 export const loadingProfilesText = 'loading the profiles from the Compose file …';

@@ -11,7 +11,7 @@ type ListProps = {
   readonly title: Spans;
   readonly table: TableSection;
   readonly selectedKey: string | undefined;
-  readonly filter: string;
+  readonly filter?: string;
   /** Text shown when there are no rows. */
   readonly empty: string;
 };
@@ -41,7 +41,7 @@ export function ListWithDetails({ details, ...list }: ListProps & { readonly det
   );
 }
 
-function List({ title, table, selectedKey, filter, empty }: ListProps) {
+function List({ title, table, selectedKey, filter = '', empty }: ListProps) {
   const { columns, lines } = useFrameInside();
   const { keys, sortable } = table;
   const { rows, position } = visibleTableRows(layOutTableRows([table], columns, lines), selectedKey, lines, false);

@@ -5,10 +5,10 @@ import { isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import type { DrillPlan } from '../../systems/contract/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { applyFilter, createTextFilter } from '../../text/filter.ts';
+import { type SearchText, searchByWords } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
-import { padToWidth } from '../../text/text.ts';
+import { padToWidth, sanitizeText, truncateStart } from '../../text/text.ts';
 import type { AreaSize } from '../components/Area.tsx';
 import { useKeyLayout } from '../components/key-layout.ts';
 import { ListWithDetails } from '../components/ListWithDetails.tsx';
@@ -26,19 +26,26 @@ import { formatDrillTargets, selectedDrillPlan } from './state-drills.ts';
 
 type MenuProps = Readonly<{ layer: LayerOfKind<'drills'>; view: StackView | null; all: readonly DrillPlan[] | null }>;
 
+/** This leaves room for the title in the smallest terminal. */
+const maxTypedColumns = 22;
+
 /** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
 export function DrillMenu({ layer, view, all }: MenuProps) {
-  const plans = applyFilter(createTextFilter(layer.filter), all ?? [], searchText);
+  const plans = searchByWords(layer.filter, all ?? [], toSearchText);
   const selected = selectedDrillPlan(layer.drill, plans);
   const dim = ({ missing }: DrillPlan) => missing.length > 0;
   const step = layer.detailsStep ?? 0;
+  const title = titleSpans('Failure drills', ...(all === null ? [] : [plural(all.length, 'drill')]));
   useKeyLayout({ plans });
   return (
     <ListWithDetails
-      title={titleSpans('Failure drills', ...(all === null ? [] : [plural(all.length, 'drill')]))}
+      title={[
+        ...title,
+        span('  : ', 'strong'),
+        span(`${truncateStart(sanitizeText(layer.filter, Infinity), maxTypedColumns)}▏`),
+      ]}
       table={createTableSection({ columns, rows: plans, key: ({ drill }) => drill.id, dim })}
       selectedKey={selected?.drill.id}
-      filter={layer.filter}
       empty={emptyText(view, all)}
       details={selected ? { title: drillHeading(selected), step, lines: (room) => detailLines(selected, room) } : null}
     />
@@ -54,10 +61,12 @@ function emptyText(view: StackView | null, all: readonly DrillPlan[] | null): st
     : 'no drill applies to this stack';
 }
 
-const searchText = (plan: DrillPlan): string =>
-  [plan.drill.id, drillName(plan), plan.drill.label, plan.drill.does, formatDrillTargets(plan), ...plan.missing].join(
+const toSearchText = (plan: DrillPlan): SearchText => ({
+  name: plan.drill.id,
+  description: [drillName(plan), plan.drill.label, plan.drill.does, formatDrillTargets(plan), ...plan.missing].join(
     ' ',
-  );
+  ),
+});
 
 /** Returns the longest predicted downtime, which determines how long the user waits. */
 function slowestPrediction({ predictions }: DrillPlan): string {

@@ -41,7 +41,7 @@ export const drillsFeature: Feature = {
     heal: { isAvailable: ({ drills }) => drills, reduce: toggleHealDialog },
   },
   scopes: {
-    drills: (_, { typing }) => (typing ? ['text', 'drill', 'list', 'global'] : ['drill', 'list', 'global']),
+    drills: () => ['text', 'drill', 'dialog', 'list', 'global'],
     drill: (_, { typing }) => (typing ? ['text', 'drill', 'list', 'global'] : ['drill', 'list', 'global']),
     confirm: ({ plan }) =>
       plan.missing.length === 0 ? ['text', 'dialog', 'list', 'global'] : ['dialog', 'list', 'global'],

@@ -11,9 +11,9 @@ import { useArea } from '../components/Area.tsx';
 import { maxFrameColumns } from '../components/Frame.tsx';
 import { ScrollView } from '../components/ScrollView.tsx';
 import { listVerdictReasons } from '../frame/Header.tsx';
-import type { LayerProps, ModelPart, ScreenModel } from '../frame/screen.ts';
+import type { LayerProps, MenuModel, ModelPart, ScreenModel } from '../frame/screen.ts';
 import type { LayerOfKind } from '../layers.ts';
-import { type FixOffer, findFixOffer } from './fix-offer.ts';
+import { type FixOffer, listFixOffers } from './fix-offer.ts';
 
 type RootCause = { readonly finding: Finding; readonly consequences: readonly Finding[] };
 
@@ -36,7 +36,7 @@ const noProblems = 'The verdict lists no problems. D runs further checks.';
 const stillChecking = 'The clients and their errors are still being checked.';
 
 /** Draws one root cause with its evidence, its fix and its consequences. */
-export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPart<'now' | 'actions' | 'drills'>) {
+export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPart<'now'> & MenuModel) {
   const { causes, shown } = selectRootCause(layer, model);
   const body = useArea();
   const empty = [[span(model.view?.awaitsInspection ? stillChecking : noProblems)]];
@@ -57,17 +57,15 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   const { finding, consequences } = shown;
   const quotes = [finding, ...consequences].flatMap((other) => other.quotes ?? []);
   const toWhole = (line: string): string => showWhole(line, { quotes });
-  const offer = findFixOffer(finding, model);
+  const offers = listFixOffers(finding, model).map(({ label, intent }, index) =>
+    intent.ui === 'finding-repeat' ? `${index === 0 ? 'Enter' : 'r'}: ${label}` : `Enter: ${label} …`,
+  );
   const others = causes.filter((cause) => cause !== shown).map((cause) => cause.finding.text);
   const lines = [
     ...drawField('cause', [finding.text], 'strong', adviceSpans),
     ...drawField('evidence', (finding.evidence ?? []).map(toWhole)),
     ...drawField('fix', [fixOf(finding)], 'strong', adviceSpans),
-    ...drawField(
-      'action',
-      offer === null ? [] : [`Enter: ${offer.label}${offer.intent.ui === 'repeat-request' ? '' : ' …'}`],
-      'strong',
-    ),
+    ...drawField('action', offers, 'strong'),
     ...drawField('context', listContext([finding, ...consequences]).map(toWhole)),
     ...drawField(
       'leads to',
@@ -81,11 +79,10 @@ export function FindingPage({ layer, ...model }: LayerProps<'finding'> & ModelPa
   return <ScrollView title={title} lines={lines} position={layer} />;
 }
 
-/** Returns the shown cause's fix as text and commands to copy, and what Enter offers to do. Null if no cause is shown. */
-export function findShownFix(
-  layer: LayerOfKind<'finding'>,
-  model: ScreenModel,
-): { readonly text: string; readonly commands: readonly string[]; readonly offer: FixOffer | null } | null {
+type ShownFix = Readonly<{ finding: Finding; text: string; commands: readonly string[]; offers: readonly FixOffer[] }>;
+
+/** Returns the shown cause's fix as text and commands to copy, and what the page offers to do. Null if no cause is shown. */
+export function findShownFix(layer: LayerOfKind<'finding'>, model: ScreenModel): ShownFix | null {
   const finding = selectRootCause(layer, model).shown?.finding;
   if (finding === undefined) return null;
 
@@ -94,5 +91,5 @@ export function findShownFix(
     .split('\n')
     .map((line) => sanitizeText(line, Infinity));
   const commands = lines.flatMap(findCommands).map(({ text }) => text);
-  return { text: lines.join('\n'), commands, offer: findFixOffer(finding, model) };
+  return { finding, text: lines.join('\n'), commands, offers: listFixOffers(finding, model) };
 }

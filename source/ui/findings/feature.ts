@@ -1,5 +1,6 @@
 import { toProblem } from '../../base/errors.ts';
 import { clip } from '../../base/format.ts';
+import type { KeyIntent } from '../../keys/types.ts';
 import type { Finding } from '../../model/finding.ts';
 import { withStatusMessage } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
@@ -7,6 +8,8 @@ import { type Layer, replaceTopLayer, toggleLayer } from '../layers.ts';
 
 /** The layers (pages) on which the key for the finding page works. `undefined` is the overview, with no layer open. */
 const openableFrom: readonly (Layer['kind'] | undefined)[] = [undefined, 'detail', 'events', 'sessions', 'finding'];
+
+const fixIntents: readonly KeyIntent['ui'][] = ['finding-act', 'finding-repeat', 'finding-copy'];
 
 const maxMessageColumns = 56;
 
@@ -26,6 +29,7 @@ export const findingsFeature: Feature = {
       },
     },
     'finding-act': { isAvailable: ({ actions }) => actions },
+    'finding-repeat': { isAvailable: ({ actions }) => actions },
   },
   scopes: { finding: () => ['finding', 'list', 'global'] },
   createEffects(context) {
@@ -66,14 +70,13 @@ export const findingsFeature: Feature = {
       // Returns false to pass the key on, true if the key was handled, or the fix's intent, which is then dispatched.
       perform({ ui }) {
         const layer = state().layers.at(-1);
-        if (pageModule === null || layer?.kind !== 'finding' || (ui !== 'finding-act' && ui !== 'finding-copy'))
-          return false;
+        if (pageModule === null || layer?.kind !== 'finding' || !fixIntents.includes(ui)) return false;
 
         const fix = pageModule.findShownFix(layer, model());
         if (fix === null) return true;
-        const intent = fix.offer?.intent;
+        const intent = fix.offers.find((offer) => ui === 'finding-act' || offer.intent.ui === ui)?.intent;
         if (ui === 'finding-copy') copy(fix).catch(showError);
-        else if (intent?.ui === 'repeat-request') repeat(intent.finding).catch(showError);
+        else if (intent?.ui === 'finding-repeat') repeat(fix.finding).catch(showError);
         else return intent ?? true;
         return true;
       },

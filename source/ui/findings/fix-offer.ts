@@ -1,17 +1,19 @@
 /** Finds the paws-top command that carries out a finding's fix. An action still opens its usual dialog first. */
 
 import type { KeyIntent } from '../../keys/types.ts';
-import { conditionOf, describeCode, type Finding } from '../../model/finding.ts';
+import { conditionOf, describeCode, type Finding, fixOf } from '../../model/finding.ts';
 import { findQuoteIn } from '../../model/quotes.ts';
 import type { StackView } from '../../model/view.ts';
 import { membersIn } from '../../stack/clusters.ts';
+import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { containerRowOfTarget } from '../../systems/contract/actions/targets.ts';
 import type { ActionTarget } from '../../systems/contract/actions/types.ts';
 import { systemByName } from '../../systems/systems.ts';
 import { toActionMenuItem } from '../actions/action-menu-items.ts';
+import { listProjectCommands } from '../connections/project-commands.tsx';
 import { findTargetByName } from '../detail/targets.ts';
-import type { ModelPart } from '../frame/screen.ts';
+import type { MenuModel, ModelPart } from '../frame/screen.ts';
 import { blockedIntentReason } from '../history/state-history.ts';
 import { findPublishedService } from './repeat-request.ts';
 
@@ -22,15 +24,17 @@ const markJob = 'container.mark-job';
 /** A container that does not run may also be paused or missing. The first available action is offered. */
 const startActions = ['member.unpause', 'container.unpause', 'container.start', startAll];
 
-/** Returns what Enter does on the finding's page. Null if there is nothing, or if this view does not allow it. */
-export function findFixOffer(finding: Finding, model: ModelPart<'actions' | 'drills'>): FixOffer | null {
-  const offer =
+/** Returns what this view allows on the finding's page: a fix, then a repeat of the failed request. Enter takes the first. */
+export function listFixOffers(finding: Finding, model: MenuModel): readonly FixOffer[] {
+  const fix =
     findRelease(finding, model) ??
     findCommand(finding, model) ??
+    findMigration(finding, model) ??
     findMark(finding, model) ??
-    findAction(finding, model) ??
-    findRepeat(finding, model);
-  return offer !== null && blockedIntentReason(model.state, offer.intent) === null ? offer : null;
+    findAction(finding, model);
+  return [fix, findRepeat(finding, model)]
+    .filter((offer) => offer !== null)
+    .filter(({ intent }) => blockedIntentReason(model.state, intent) === null);
 }
 
 /** Offers to release a fault that the user holds on the finding's member. Until then, no action can run. */
@@ -49,11 +53,30 @@ function findCommand({ code }: Finding, { state }: ModelPart): FixOffer | null {
   return needsPassword ? { label: 'Type the password', intent: { ui: 'password' } } : null;
 }
 
+/** Names such as `migrate` and `db:migrate`. One such as `migrate:reset` or `make-migration` does something else. */
+const migrationCommandPattern = /^(?:(?:db|run)[:._-])?migrat(?:e|ions?)(?:[:._-](?:db|up|run|deploy|latest))?$/i;
+
+/** Offers the team's command for a fix that asks for the migrations. Of several, only the failing service's is certain. */
+function findMigration(finding: Finding, model: MenuModel): FixOffer | null {
+  const { view } = model;
+  if (view === null || !fixOf(finding).includes("Run the application's migrations")) return null;
+
+  const all = listProjectCommands(model).flatMap(({ name, intent }) =>
+    intent.ui === 'console' && intent.of === 'command' && migrationCommandPattern.test(name) ? [intent] : [],
+  );
+  const failing = view.report.containers.find((row) => formatContainerLabel(row) === finding.member);
+  const own = all.filter(({ command }) => [failing?.service, failing?.name].includes(command.service));
+  const [intent, ...others] = own.length > 0 ? own : all;
+  if (intent === undefined || others.length > 0) return null;
+  const canRun = containerRowOfTarget(intent.target, view)?.state === 'running';
+  return canRun ? { label: `Run ${intent.command.name} in ${intent.target.name}`, intent } : null;
+}
+
 /** Offers to send an application's failed GET request again, which shows whether the problem is gone. */
 function findRepeat(finding: Finding, { view, state }: ModelPart): FixOffer | null {
   if (finding.failedRequest === undefined || view === null || !state.actions || state.past !== null) return null;
   if (findPublishedService(finding, view) === undefined) return null;
-  return { label: `Send ${finding.failedRequest} again`, intent: { ui: 'repeat-request', finding } };
+  return { label: `Send ${finding.failedRequest} again`, intent: { ui: 'finding-repeat' } };
 }
 
 /** A server that has ended by itself would do so again, so a start is no fix. It needs a repair, or this mark. */

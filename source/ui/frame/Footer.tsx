@@ -4,6 +4,7 @@ import { formatChord } from '../../keys/chord.ts';
 import { bindingsInScope } from '../../keys/resolve.ts';
 import type { KeyBinding, KeyIntent, KeyScope } from '../../keys/types.ts';
 import { isExplainedNote } from '../../model/finding.ts';
+import { hasDatabase, isSmallStack } from '../../stack/clusters.ts';
 import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
@@ -39,21 +40,12 @@ export function Footer({ rowKeys, ...model }: FooterModel & { readonly rowKeys: 
   const input = state.typing ? describeFilterInput(model, columns) : [];
   const { lacks, faults } = view?.snapshot.engine ?? {};
   const panes = Object.values(panesInStack(view, state.pane)).map((page) => page.map(({ id }) => id));
-  const mainIntents = listMainIntents(model, columns);
+  const daily = rankDailyKeys(model, row, columns);
   // All that the hints depend on, apart from the other dependencies below, as a string that can be compared.
-  const memoKey = JSON.stringify([
-    row,
-    input,
-    mainIntents,
-    panes,
-    lacks,
-    faults,
-    hasCauseToShow(model),
-    hasProfiles(model),
-  ]);
+  const memoKey = JSON.stringify([row, input, daily, panes, lacks, faults, hasCauseToShow(model), hasProfiles(model)]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings a new model, but the hints rarely change
   return useMemo(
-    () => <StatusLines lines={[fitHints(listUsefulKeys(model, row, mainIntents), columns, theme, input)]} />,
+    () => <StatusLines lines={[fitHints(listUsefulKeys(model, row, daily), columns, theme, input)]} />,
     [state, columns, theme, actions?.progress, memoKey],
   );
 }
@@ -78,7 +70,7 @@ function fitHints(bindings: readonly KeyBinding[], columns: number, theme: Theme
 /** Returns the bindings to show in the footer. A dialog or text input hides the bindings of all other scopes. */
 function hintsFor(scopes: readonly KeyScope[], toDisplayed: DisplayBinding): readonly KeyBinding[] {
   let shownScopes = scopes;
-  if (scopes.includes('dialog')) shownScopes = ['dialog'];
+  if (scopes.includes('dialog')) shownScopes = scopes.filter((scope) => scope === 'drill' || scope === 'dialog');
   else if (scopes[0] === 'text') shownScopes = ['text'];
 
   const takenChords = new Set<string>();
@@ -161,26 +153,41 @@ function hasProfiles({ view }: ModelPart): boolean {
   return view?.report.profile != null || profiles.length > 0 || inactiveServices.length > 0;
 }
 
-const mainKeysMinColumns = 80;
-/** The priority of the main keys: higher than any key that acts on a row, but lower than help and quit. */
-const mainKeyPriority = 94;
+/** The priorities of the keys that this stack needs daily, by binding id. Help and quit still have higher ones. */
+type DailyPriorities = Readonly<Record<string, number>>;
 
-/** Lists the main keys, which are shown for every row. Logs and drills (`break`) need a container or a member. */
-function listMainIntents({ view, state }: ModelPart, columns: number): readonly KeyIntent['ui'][] {
-  if (view === null || columns < mainKeysMinColumns || state.layers.length > 0) return [];
-  return hasMonitoredTargets(view.snapshot) ? ['logs', 'break', 'profiles'] : ['profiles'];
+/** In a narrower footer, the keys of a cluster would leave no room for those of the row. */
+const clusterKeysMinColumns = 80;
+
+/** A cluster is there to be broken. An ordinary project is rebuilt, queried and restored far more often than drilled. */
+function rankDailyKeys({ view, state }: ModelPart, { suggestions }: SelectedRow, columns: number): DailyPriorities {
+  if (view === null || state.layers.length > 0) return {};
+
+  const { report, snapshot } = view;
+  const hasTargets = hasMonitoredTargets(snapshot);
+  if (hasTargets && hasDatabase(report) && !isSmallStack(report))
+    return columns < clusterKeysMinColumns ? {} : { 'list.logs': 94, 'drill.menu': 94, 'stack.profiles': 94 };
+
+  // These lie around the row's first suggestion, which has 91.
+  return {
+    'screen.finding': 94,
+    ...(hasTargets && { 'list.logs': 93 }),
+    ...(suggestions.some(({ action }) => action === 'container.rebuild') && { 'list.rebuild': 89 }),
+    ...(hasDatabase(report) && report.project?.state !== 'stopped' && { 'list.console': 88 }),
+    ...(snapshot.project !== undefined && { 'list.snapshots': 87 }),
+    'list.actions': 86,
+    'list.open': 85,
+    'stack.profiles': hasTargets ? 84 : 93,
+  };
 }
 
 /** Lists the bindings that deserve a hint now, with the labels and priorities that suit the current state. */
-function listUsefulKeys(
-  model: FooterModel,
-  row: SelectedRow,
-  mainIntents: readonly KeyIntent['ui'][],
-): readonly KeyBinding[] {
+function listUsefulKeys(model: FooterModel, row: SelectedRow, daily: DailyPriorities): readonly KeyBinding[] {
   const { view, state } = model;
   const isActionRunning = actionRunStatus(model.actions?.progress ?? null) === 'running';
   const canChoose = hasChoices(state.layers.at(-1));
   const hasFinding = state.layers.length === 0 && hasCauseToShow(model);
+  const closesView = state.layers.length > 0 || state.zoomed;
 
   const isUseful = ({ intent, scope }: KeyBinding): boolean => {
     if (!isIntentEnabled(state, intent) || blockedIntentReason(state, intent) !== null) return false;
@@ -198,15 +205,20 @@ function listUsefulKeys(
 
   const toDisplayed = (binding: KeyBinding) => {
     if (!isUseful(binding) || isBindingUnsupported(binding, model)) return null;
-    if (mainIntents.includes(binding.intent.ui))
-      return { ...binding, hint: { ...binding.hint, priority: mainKeyPriority } };
     if (state.pane === topologyPane && binding.intent.ui === 'topology') return { ...binding, hint: tablesHint };
     if (state.isPaused && binding.intent.ui === 'hold') return { ...binding, hint: resumeHint };
-    if (state.layers.length > 0 && binding.intent.ui === 'quit') return { ...binding, label: 'close' };
-    return adaptToRow(binding, row);
+    if (closesView && binding.intent.ui === 'quit') return { ...binding, label: 'close' };
+    if (closesView && binding.intent.ui === 'back' && binding.scope === 'global') return { ...binding, hint: backHint };
+
+    const adapted = adaptToRow(binding, row);
+    const priority = daily[binding.id];
+    if (priority === undefined) return adapted;
+    return { ...binding, ...adapted, hint: { ...(adapted ?? binding).hint, priority } };
   };
 
-  return hintsFor(activeKeyScopes(state), toDisplayed);
+  // One way out of a view is enough. In the past, Esc returns to the live view, so `q` is the one.
+  const hints = hintsFor(activeKeyScopes(state), toDisplayed);
+  return hints.some(({ hint }) => hint === backHint) ? hints.filter(({ intent }) => intent.ui !== 'quit') : hints;
 }
 
 function describeFilterInput({ state }: ModelPart, columns: number): Spans {
@@ -226,6 +238,8 @@ function describeFilterInput({ state }: ModelPart, columns: number): Spans {
 
 /** While the display is paused, the key that resumes it has the highest priority in the footer. */
 const resumeHint = { priority: 101, label: 'resume' };
+/** Where Esc is the only hint that leads out of a view, it must always fit. */
+const backHint = { priority: 100 };
 /** The topology hides all panes, so the key that leaves it must fit even in a narrow footer. */
 const tablesHint = { priority: 93, label: 'tables' };
 

@@ -1,21 +1,25 @@
 /** Draws the screen's first line, and the reasons for the verdict that are shown below it and on other pages. */
+import { basename } from 'node:path';
 import { clip, formatBytes, formatDuration, formatList, formatPercent } from '../../base/format.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { type Finding, isFailureNote, shownLevelOf } from '../../model/finding.ts';
+import { findQuoteIn } from '../../model/quotes.ts';
 import type { Report } from '../../model/report.ts';
+import { isWithoutEngine, namespaceOf } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { textWithEvidence } from '../../stack/causes/explanations.ts';
 import { orderByCause } from '../../stack/causes/groups.ts';
-import { clustersIn, describeStackSize, isSingleServer, isSmallStack } from '../../stack/clusters.ts';
+import { clustersIn, describeStackSize, isSingleServer } from '../../stack/clusters.ts';
 import { isKnownStopped } from '../../stack/project-rules.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { levelMark, levelSpans, viewAgeMs } from '../../systems/contract/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { alignLeftAndRight, fitSpans, joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
-import { sanitizeText } from '../../text/text.ts';
+import { sanitizeText, widthOf } from '../../text/text.ts';
 import { useArea } from '../components/Area.tsx';
 import { StatusLines } from '../components/Rows.tsx';
+import type { Checkout } from '../dependencies.ts';
 import { activityIndicators } from './activity-header.ts';
 import { linkToReasonGraphs } from './links.ts';
 import type { OwnStart, ScreenModel } from './screen.ts';
@@ -30,6 +34,7 @@ type HeaderStatus = {
   readonly readOnly: boolean;
   /** The other folder that the project belongs to. */
   readonly otherFolder?: string | null;
+  readonly checkout?: Checkout | null;
   /** Status of a running or finished drill or action, as alternative wordings, longest first. Empty if there is none. */
   readonly activity: readonly Spans[];
   readonly start?: OwnStart | null;
@@ -43,9 +48,9 @@ export function selectHeaderStatus(model: ScreenModel): HeaderStatus {
   const time = { at: now, clock, past: state.past !== null, play, recorded: recording };
   // Use the address as the title, except for a Patroni or Sentinel cluster, which has a name that its user chose.
   const title = (view?.report.patroni ?? view?.report.sentinel) == null ? state.addressTitle : null;
-  const { otherFolder = null } = model;
+  const { otherFolder = null, checkout = null } = model;
   const activity = activityIndicators(model);
-  return { time, title, refreshing, readOnly, otherFolder, start, isPaused: state.isPaused, activity };
+  return { time, title, refreshing, readOnly, otherFolder, checkout, start, isPaused: state.isPaused, activity };
 }
 
 /** The first line: verdict, stack, remaining tolerance, resource usage and time. */
@@ -82,42 +87,66 @@ function chooseWording(view: StackView | null, options: HeaderStatus, width: num
   const shorterIndicators = pickIndicators((wordings) => wordings[1] ?? wordings[0]);
   const shortestIndicators = pickIndicators((wordings) => wordings.at(-1));
 
-  const verdict = pending?.title ?? drawVerdict(report);
-  const names = [options.title ?? report.stack, nameProfiles(report)].map((name) => sanitizeText(name));
-  const nameProject = (maxLength: number): Spans =>
-    joinSpans(
-      names.map((name, index) => [span(clip(name, maxLength), index === 0 ? 'strong' : 'plain')]),
-      ' · ',
-    );
+  const verdict = pending?.title ?? drawVerdict(view);
+  const name = sanitizeText(options.title ?? report.stack);
+  const profiles = sanitizeText(nameProfiles(report));
+  const drawProject = (place: Spans, ownership: Spans, maxLength = width): Spans =>
+    joinSpans([[span(clip(name, maxLength), 'strong'), ...place], [span(clip(profiles, maxLength))], ownership], ' · ');
+  const [path = [], folder = [], branch = []] = checkoutWordings(options, name, Math.floor(width / 4));
   const [ownerWithPath = [], owner = [], shortOwner = []] = ownerWordings(options);
-  const project = joinSpans([nameProject(width), owner], ' · ');
-  const projectWithSize = joinSpans([project, [span(describeStackSize(report))]], ' · ');
+  const project = drawProject(folder, owner);
+  const withSize = (label: Spans): Spans => joinSpans([label, [span(describeStackSize(report))]], ' · ');
   const rightWithUsage = [...indicators, pending === null ? usageSpans(report) : [], time];
 
-  // The least important parts are dropped first: the size, the usage, the tolerance of the healthy systems, and then
-  // the time. The verdict and the project always stay, and so does the warning that it is another folder's.
+  // The least important parts are dropped first: the folder's path, the size, the usage, the folder, the tolerance of the
+  // healthy systems, the time, and then the branch. The verdict and the project always stay, and so does the warning that
+  // it is another folder's.
   const tolerance = pending?.wordings ?? toleranceWordings(report, 'all');
-  const projectWithPath = joinSpans([nameProject(width), ownerWithPath], ' · ');
   const wideLayouts = [
-    ...(options.otherFolder ? [{ label: projectWithPath, right: [...indicators, time] }] : []),
-    { label: projectWithSize, right: rightWithUsage },
+    options.otherFolder
+      ? { label: drawProject(folder, ownerWithPath), right: [...indicators, time] }
+      : { label: withSize(drawProject(path, [])), right: rightWithUsage },
+    { label: withSize(project), right: rightWithUsage },
     { label: project, right: rightWithUsage },
     { label: project, right: [...indicators, time] },
   ];
   const wide = wideLayouts.flatMap(({ label, right }) =>
-    tolerance.slice(0, 2).map((text) => ({ left: joinSpans([verdict, label, text], '   '), right })),
+    tolerance.map((text) => ({ left: joinSpans([verdict, label, text], '   '), right })),
   );
 
-  const start = joinSpans([verdict, joinSpans([nameProject(Math.floor(width / 4)), shortOwner], ' · ')], '  ');
+  const drawStart = (place: Spans): Spans =>
+    joinSpans([verdict, drawProject(place, shortOwner, Math.floor(width / 4))], '  ');
+  const starts = branch.length === 0 ? [drawStart([])] : [drawStart(branch), drawStart([])];
   const rightSides = [indicators, shorterIndicators, shortestIndicators].flatMap((all) => [[...all, time], all]);
   if (pending !== null) rightSides.push([]);
   const unhealthy = pending === null ? toleranceWordings(report, 'unhealthy') : [];
   const narrow = [[...tolerance, ...unhealthy], [[]]].flatMap((wordings) =>
-    rightSides.flatMap((right) => wordings.map((text) => ({ left: joinSpans([start, text], '  '), right }))),
+    starts.flatMap((start) =>
+      rightSides.flatMap((right) => wordings.map((text) => ({ left: joinSpans([start, text], '  '), right }))),
+    ),
   );
 
   const chosen = [...wide, ...narrow].find(({ left, right }) => spansWidth(joinSpans([left, ...right], '  ')) <= width);
-  return line(chosen?.left ?? start, joinSpans(chosen?.right ?? [historyWordings.at(-1) ?? []], '  '));
+  return line(chosen?.left ?? drawStart([]), joinSpans(chosen?.right ?? [historyWordings.at(-1) ?? []], '  '));
+}
+
+const maxBranchLength = 32;
+
+/** What follows the project's name, longest first: ` · ~/code/shop-2 (main)`, ` · shop-2 (main)` and ` (main)`. */
+function checkoutWordings(
+  { checkout, otherFolder }: HeaderStatus,
+  project: string,
+  narrowLength: number,
+): readonly Spans[] {
+  if (!checkout) return [];
+
+  const drawBranch = (maxLength: number): Spans =>
+    checkout.branch === null ? [] : [span(` (${clip(sanitizeText(checkout.branch), maxLength)})`)];
+  const withFolder = (text: string): Spans => [span(text && ` · ${text}`, 'faint'), ...drawBranch(maxBranchLength)];
+  const path = sanitizeText(checkout.folder);
+  // Compose names a project after its folder by default, and the warning about another folder says more than its name.
+  const name = basename(path).toLowerCase() === project || otherFolder ? '' : clip(basename(path), maxNameLength);
+  return [withFolder(path), withFolder(name), drawBranch(narrowLength)];
 }
 
 /** Says that the project belongs to another folder, longest wording first. Empty if it does not. */
@@ -155,11 +184,19 @@ function describePendingVerdict(
   return null;
 }
 
+/** Whether the engine has answered that a named project has no containers, while no Compose file is known for it. */
+const isNeverStarted = ({ report, snapshot }: StackView): boolean =>
+  report.verdict.reasons[0]?.code === 'engine.nothing-to-watch' &&
+  report.stack !== '' &&
+  namespaceOf(snapshot) === null &&
+  !isWithoutEngine(snapshot);
+
 const maxNameLength = 20;
 
 /** Draws the verdict's level, and counts the stopped services. If it is OK but a service logs errors, that service is named after it. */
-function drawVerdict(report: Report): Spans {
-  if (isKnownStopped(report)) return [stoppedMark, span(' STOPPED', 'strong')];
+function drawVerdict(view: StackView): Spans {
+  const { report } = view;
+  if (isKnownStopped(report) || isNeverStarted(view)) return [stoppedMark, span(' STOPPED', 'strong')];
 
   const { level, reasons } = report.verdict;
   const [first, ...others] = new Set(reasons.filter(isFailureNote).map(({ member }) => member));
@@ -172,7 +209,8 @@ function drawVerdict(report: Report): Spans {
 
 /**
  * Shows how many members each system can still lose, as alternative wordings, longest first: `etcd can lose 1  pg can
- * lose 1`, then `can lose: etcd 1  pg 1`. A count of 0 is highlighted only if the system is not ok.
+ * lose 1`, then `can lose 1 etcd, 1 pg`. A number right after a system would read as a member's name, such as `etcd1`. A
+ * count of 0 is highlighted only if the system is not ok.
  */
 function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readonly Spans[] {
   if (isKnownStopped(report)) return [[]];
@@ -194,13 +232,15 @@ function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readon
   });
   const entries = entriesBySystem.filter((entry) => entry !== null);
 
-  const drawEntries = (verb: string) =>
-    entries.map(({ name, value, isCount }) => [span(`${name} ${isCount ? verb : ''}`, 'faint'), value]);
-  const label = entries.some(({ isCount }) => isCount) ? [span('can lose: ', 'faint')] : [];
+  const drawEntry = ({ name, value, isCount }: (typeof entries)[number]): Spans => [
+    span(`${name} ${isCount ? 'can lose ' : ''}`, 'faint'),
+    value,
+  ];
+  const counts = entries.filter(({ isCount }) => isCount).map(({ name, value }) => [value, span(` ${name}`, 'faint')]);
+  const summary = counts.length === 0 ? [] : [span('can lose ', 'faint'), ...joinSpans(counts, ', ')];
   return [
-    joinSpans(drawEntries('can lose '), '  '),
-    [...label, ...joinSpans(drawEntries(''), '  ')],
-    [...label, ...joinSpans(drawEntries(''), ' ')],
+    joinSpans(entries.map(drawEntry), '  '),
+    joinSpans([...entries.filter(({ isCount }) => !isCount).map(drawEntry), summary], '  '),
   ];
 }
 
@@ -226,28 +266,55 @@ const fixHint = '  fix (f)';
 /** Lists up to `maxLines` reasons why the stack is not ok, root causes first. The last line shows how many more there are. */
 export function listReasonLines(view: StackView | null, columns: number, maxLines: number, now: number): Spans[] {
   if (view === null) return [];
+  if (isNeverStarted(view))
+    return [[stoppedMark, span(` the project ${sanitizeText(view.report.stack)} has no containers`)]];
 
   const reasons = listVerdictReasons(view, now);
   const shown = reasons.slice(0, Math.max(1, maxLines));
   const hidden = reasons.length - shown.length;
 
   const width = columns - 2;
-  // The footer also shows the fix key, so the hint may truncate the reason only in a small stack on a wide screen.
-  const mayTruncateForHint = columns >= 100 && isSmallStack(view.report);
   return shown.map((reason, index) => {
     const more = hidden > 0 && index === shown.length - 1 ? ` +${hidden} more (v)` : '';
-    const line = linkToReasonGraphs(reasonSpans(reason), view, reason);
-    const hasRoom = mayTruncateForHint || spansWidth(line) + fixHint.length + more.length <= width;
-    const hints = index === 0 && hasFix(reason) && hasRoom ? fixHint + more : more;
+    const hints = index === 0 && hasFix(reason) ? fixHint + more : more;
+    const mark = reasonMarkSpans(reason);
+    const text = shortenReason(reason, width - spansWidth(mark) - hints.length);
+    const line = linkToReasonGraphs([...mark, span(text)], view, reason);
     return [...fitSpans(line, width - hints.length), span(hints, 'faint')];
   });
+}
+
+/** What is wrong keeps at least this much room before its cause, which is enough for a name and a verb. */
+const minSubjectColumns = 24;
+
+/**
+ * A reason reads `WHAT: CAUSE; REMARK`, so a cut at its end may take the cause. In that case, this first leaves out our
+ * asides in brackets and the name before the member's own words, and then shortens WHAT. The caller cuts the rest.
+ */
+function shortenReason(reason: Finding, columns: number): string {
+  const firstClauseOf = (text: string): string => text.split('; ', 1)[0] ?? '';
+  const whole = sanitizeText(textWithEvidence(reason));
+  if (widthOf(firstClauseOf(whole)) < columns) return whole;
+
+  const [line = ''] = reason.evidence ?? [];
+  const quote = findQuoteIn(line, reason);
+  let text = textWithEvidence({ ...reason, text: reason.text.replaceAll(/ \([^()]*\)/g, '') });
+  if (quote !== undefined && quote.author === reason.member) text = text.replace(line, () => quote.text);
+  text = sanitizeText(text);
+
+  const clause = firstClauseOf(text);
+  const causeAt = clause.indexOf(': ');
+  if (causeAt === -1) return text;
+  // One column is left for the ellipsis that replaces a remark.
+  const room = columns - widthOf(clause.slice(causeAt)) - (clause === text ? 0 : 1);
+  return clip(text.slice(0, causeAt), Math.max(minSubjectColumns, room)) + text.slice(causeAt);
 }
 
 /** A *failure note* is about a service that may be failing, such as one that logs errors. */
 const hasFix = (reason: Finding): boolean =>
   !isProjectStop(reason) && (shownLevelOf(reason) !== 'ok' || isFailureNote(reason));
 
-/** During a start that the user began, the first reason is shown as a step, without a warning and without a fix. */
+/** During a start, the first reason is shown as a step, without a warning and without a fix. */
 export const listStartLines = ({ step }: OwnStart): readonly Spans[] =>
   step === null ? [] : [[waitingMark, span(` ${sanitizeText(textWithEvidence(step))}`)]];
 

@@ -1,13 +1,15 @@
 /**
- * Decides whether the header says STARTING instead of the verdict's level. It does so only while a start that the user
- * began is running, and every problem is a normal part of that start. Output for scripts still has the level.
+ * Decides whether the header says STARTING instead of the verdict's level. It does so only while a start is under way,
+ * on the screen or elsewhere, and every problem is a normal part of that start. Output for scripts still has the level.
  */
 
 import type { Container } from '../../base/topology.ts';
 import { type Condition, conditionOf, type Finding, hasTrait, problemsOf } from '../../model/finding.ts';
 import type { ContainerRow, Report } from '../../model/report.ts';
+import type { StackView } from '../../model/view.ts';
 import { orderByCause } from '../../stack/causes/groups.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { maxStartMs } from '../../stack/project-rules.ts';
 import type { ActionProgress } from '../../systems/contract/actions/types.ts';
 import type { ModelPart, OwnStart } from './screen.ts';
 
@@ -22,21 +24,13 @@ const isAboutNothingRunning = ({ code }: Finding): boolean =>
 
 /** Returns null unless the screen should say STARTING. */
 export function findOwnStart({ view, state, actions }: ModelPart<'actions'>): OwnStart | null {
-  const progress = actions?.progress;
-  if (progress?.stage !== 'running' || !startIds.includes(progress.action.id)) return null;
   if (view === null || state.past !== null || state.isPaused) return null;
 
-  const { report, snapshot } = view;
-  const before = state.containersBeforeAction;
-  const wereAlive = new Set(before.filter(isAlive).map(({ name }) => name));
-  const haveRun = new Set(
-    snapshot.containers.filter((current) => hasRunSince(before, current)).map(({ name }) => name),
-  );
-  // The containers that this start brings up. `isNotStarted` marks a declared service that is not meant to run.
-  const awaited = report.containers
-    .filter((row) => !row.isNotStarted && !wereAlive.has(row.name))
-    .filter((row) => haveRun.has(row.name) || isRequested(row, progress));
-  if (awaited.some((row) => haveRun.has(row.name) && hasFailed(row))) return null;
+  const { report } = view;
+  const progress = actions?.progress;
+  const isOnScreen = progress?.stage === 'running' && startIds.includes(progress.action.id);
+  const awaited = isOnScreen ? listRequested(view, state.containersBeforeAction, progress) : listComingUp(view);
+  if (awaited === null) return null;
 
   const problems = problemsOf(report.verdict);
   if (!problems.every((problem) => isPartOfStart(problem, awaited, report))) return null;
@@ -52,7 +46,42 @@ export function findOwnStart({ view, state, actions }: ModelPart<'actions'>): Ow
   };
 }
 
-const isAlive = ({ state }: Container): boolean => state === 'running' || state === 'paused' || state === 'restarting';
+/** Lists the containers that a start on the screen brings up. Null if one of them has failed. */
+function listRequested(
+  { report, snapshot }: StackView,
+  before: readonly Container[],
+  progress: ActionProgress,
+): readonly ContainerRow[] | null {
+  const wereAlive = new Set(before.filter(isAlive).map(({ name }) => name));
+  const haveRun = new Set(
+    snapshot.containers.filter((current) => hasRunSince(before, current)).map(({ name }) => name),
+  );
+  // `isNotStarted` marks a declared service that is not meant to run.
+  const awaited = report.containers
+    .filter((row) => !row.isNotStarted && !wereAlive.has(row.name))
+    .filter((row) => haveRun.has(row.name) || isRequested(row, progress));
+  return awaited.some((row) => haveRun.has(row.name) && hasFailed(row)) ? null : awaited;
+}
+
+/**
+ * Lists the containers of a start that was made elsewhere, such as by `docker compose up`. Null if there is none, or if it
+ * has failed. Its plan is unknown, so it ends as soon as the verdict is ok.
+ */
+function listComingUp({ report, snapshot, isComingUp }: StackView): readonly ContainerRow[] | null {
+  // The project's own state would not do: it also says `starting` if one member of a young cluster returns.
+  if (!isComingUp || report.project?.state === 'stopped' || report.verdict.level === 'ok') return null;
+
+  const isSettled = (current: Container): boolean =>
+    isAlive(current) && snapshot.at - (current.startedAt ?? snapshot.at) >= maxStartMs;
+  const settled = new Set(snapshot.containers.filter(isSettled).map(({ name }) => name));
+  const awaited = report.containers.filter(
+    (row) => !row.isNotStarted && !row.isStoppedOnPurpose && !settled.has(row.name),
+  );
+  return awaited.some((row) => isAlive(row) && hasFailed(row)) ? null : awaited;
+}
+
+const isAlive = ({ state }: Pick<Container, 'state'>): boolean =>
+  state === 'running' || state === 'paused' || state === 'restarting';
 
 /** Whether the container has run since `before` was taken. Our clock is not used, as the engine's may differ. */
 function hasRunSince(before: readonly Container[], current: Container): boolean {

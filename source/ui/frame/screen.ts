@@ -13,6 +13,7 @@ import type { DrillPlan, DrillProgress, JournalEntry, LeaseReading } from '../..
 import type { Pane, PaneId } from '../../systems/contract/pane.ts';
 import type { SessionsState } from '../../systems/contract/sessions.ts';
 import type { Theme } from '../../text/theme.ts';
+import type { Checkout } from '../dependencies.ts';
 import type { DialogLayer, Layer, LayerOfKind, PageLayer, UiState } from '../layers.ts';
 import type { LogDialogLayer } from '../logs/log-types.ts';
 import type { LogPaneProps } from '../overview/LogPane.tsx';
@@ -54,6 +55,7 @@ export type ScreenModel = LazyUiParts & {
   readonly readOnly: boolean;
   /** The other folder that the project belongs to. */
   readonly otherFolder?: string | null;
+  readonly checkout?: Checkout | null;
   readonly theme: Theme;
   /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
   readonly isExitPending: boolean;
@@ -71,7 +73,7 @@ export type ScreenModel = LazyUiParts & {
   readonly start?: OwnStart | null;
 };
 
-/** The progress of a start that the user began in the UI. It exists only while that start explains every problem. */
+/** The progress of a start, on the screen or elsewhere. It exists only while that start explains every problem. */
 export type OwnStart = {
   /** The services that are not ready or, once all are, the systems. Empty if there is no container yet, or all is ready. */
   readonly waitsFor: readonly string[];

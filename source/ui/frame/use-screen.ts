@@ -47,6 +47,7 @@ export function useScreen(props: ScreenProps) {
   useClockRedraw(clock, store);
   const isExitPending = useSyncExternalStore(props.exitPending.subscribe, props.exitPending.get);
   const recentErrors = useSyncExternalStore(internalErrors.subscribe, internalErrors.get);
+  const checkout = useSyncExternalStore(dependencies.checkout.subscribe, dependencies.checkout.get);
 
   const at = timeTravel?.position().at ?? clock.now();
   const polledSessions = (): SessionsState | null => sessions?.latest.get() ?? null;
@@ -67,6 +68,7 @@ export function useScreen(props: ScreenProps) {
     refreshing: uiState.refreshing,
     readOnly,
     otherFolder: dependencies.readOtherFolder(),
+    checkout,
     theme,
     drills: drills && toDrillsModel(drills, view),
     isExitPending,
@@ -187,16 +189,12 @@ function drawingLoaderEffects({ loaded, redraw }: FeatureContext): FeatureEffect
   const loadActivityPanes = async (): Promise<void> => {
     const { activityContents } = await import('../activity/contents.ts');
     const { LogPane } = await import('../overview/LogPane.tsx');
-    loaded.current = { ...loaded.current, activityContents, LogPane };
+    const { findOwnStart } = await import('./own-start.ts');
+    loaded.current = { ...loaded.current, activityContents, LogPane, findOwnStart };
   };
   const loadLayers = async (): Promise<void> => {
-    // `own-start.ts` can be loaded with the dialogs, because the user must confirm a start in a dialog first.
-    const [{ layerViews }, { findOwnStart }] = await Promise.all([
-      import('../OpenLayer.tsx'),
-      import('./own-start.ts'),
-      loadActivityPanes(),
-    ]);
-    loaded.current = { ...loaded.current, layerViews, findOwnStart };
+    const [{ layerViews }] = await Promise.all([import('../OpenLayer.tsx'), loadActivityPanes()]);
+    loaded.current = { ...loaded.current, layerViews };
   };
   // A failed background load is ignored: the next key that opens a layer loads again, and reports the error.
   const ignoreLoadError = ignoreError('load a part of the screen');

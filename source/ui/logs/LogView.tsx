@@ -158,5 +158,7 @@ function findPageRange({ slots }: LogPage, buffer: LogBuffer) {
   const last = slots.at(-1);
   if (first === undefined || last === undefined) return null;
   const position = (slot: number) => (buffer.positionOf(buffer.idOf(slot)) ?? 0) + 1;
-  return { first: position(first), last: position(last), of: buffer.size };
+  const toFirst = buffer.countEntries(0, position(first));
+  const toLast = toFirst + buffer.countEntries(position(first), position(last));
+  return { first: toFirst, last: toLast, of: toLast + buffer.countEntries(position(last), buffer.size) };
 }

@@ -10,7 +10,7 @@ import { sanitizeText, truncateEnd } from '../../text/text.ts';
 import type { LogDisplayOptions, LogLayer } from './log-types.ts';
 import { listShownServices } from './state-logs.ts';
 
-/** The positions of the first and last visible line, and the total number of lines. */
+/** The positions of the first and last visible entry, and the total number of entries. */
 export type LogPageRange = { readonly first: number; readonly last: number; readonly of: number };
 
 const listServiceNames = (sources: readonly LogSourceState[]): readonly string[] => [

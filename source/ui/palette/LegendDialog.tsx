@@ -14,7 +14,7 @@ export const LegendDialog = ({ top }: { readonly top: number }) => (
 
 export const symbols = [
   { keys: '● ▲ ✖ ?', help: 'ok, degraded, down, unknown' },
-  { keys: '…', help: 'It is too early for a verdict: your start is running, or the clients are not checked yet' },
+  { keys: '…', help: 'It is too early for a verdict: the project is starting, or the clients are not checked yet' },
   { keys: '×12', help: 'The service has logged this line 12 times in a row' },
   {
     keys: 'can lose 1',

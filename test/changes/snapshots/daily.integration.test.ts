@@ -39,13 +39,14 @@ test('a restore brings back PostgreSQL, Redis and the uploads, and can be undone
 
 test('the screen saves and restores, and offers a snapshot before a loss', { timeout }, async () => {
   const project = await startShop();
+  await execa('git', ['init', '--quiet', '--initial-branch', 'feature/cart'], { cwd: project.folder });
   const terminal = openTerminal({ cwd: project.folder, columns: 100, rows: 30, env: { PAWS_PROJECT: undefined } });
   onTestFinished(() => terminal.close());
   const step = async (keys: readonly string[], next: RegExp): Promise<void> => {
     for (const key of keys) terminal.press(key);
     await terminal.waitFor(next, 60_000);
   };
-  await step([], /\bOK\b/);
+  await step([], /\bOK\b.*\(feature\/cart\)[\s\S]*V snapshot +E console/);
   await step(['V'], /There is no snapshot yet/);
   await step(['Enter'], /Name of the snapshot/);
   await step(['^U', 'seeded', 'Enter'], /› save seeded/);
@@ -54,12 +55,22 @@ test('the screen saves and restores, and offers a snapshot before a loss', { tim
   await terminal.waitFor((screen) => !screen.includes('Done after'));
 
   await writeState(project, 'two');
-  await step(['V'], /seeded +<?\d+[sm] +[\d.]+M/);
-  await step(['↓', 'Enter'], /› restore seeded/);
+  await step(['V'], /› seeded +<?\d+[sm] +[\d.]+M/);
+  await step(['Enter'], /› restore seeded/);
   await step(['Enter'], /Done after.*restored seeded/);
   expect(await readState(project)).toEqual(allOf('one'));
   terminal.press('Esc');
   await terminal.waitFor((screen) => !screen.includes('Done after'));
+
+  // The restore has saved a newer, automatic snapshot.
+  await step(['V'], /› seeded /);
+  terminal.press('Esc');
+  await terminal.waitFor((screen) => !screen.includes('› seeded'));
+  await execa('git', ['switch', '--quiet', '--create', 'other'], { cwd: project.folder });
+  await step([], /\(other\)/);
+  await step(['V'], /› save a new snapshot/);
+  terminal.press('Esc');
+  await terminal.waitFor((screen) => !screen.includes('› save a new'));
 
   await step(['P'], /Take down/);
   await step(['Take down', 'Enter'], /save a snapshot, then/);

@@ -209,8 +209,8 @@ test("the screen's drill dialog shows the commands, and runs none before the con
   await terminal.waitFor(/kill Sentinel.*yes/, 60_000);
   // It would leave two masters.
   expect(terminal.screen()).toMatch(/pause master.*✖ no/);
-  terminal.press('G');
-  await terminal.waitFor(/Kills a Sentinel/, 60_000);
+  terminal.press('kills a sentinel');
+  await terminal.waitFor(/: kills a sentinel▏[\s\S]*Kills a Sentinel/, 60_000);
   terminal.press('Enter');
 
   await terminal.waitFor(

@@ -90,6 +90,7 @@ test('text input is active only in filterable menus, prompts and dialogs that re
   const inner = (layer: Layer) => activeKeyScopes({ ...initialUiState, layers: [layer] })[0];
   expect(layers.filter((layer) => inner(layer) === 'text').map(({ kind }) => kind)).toEqual([
     'palette',
+    'drills',
     'confirm',
     'actions',
     'action-input',

@@ -50,8 +50,7 @@ test('drill keys are enabled only when drills are available', () => {
 
 test('key scopes follow the top layer, and text input is active only where text is typed', () => {
   const menu = press(start, shown, 'break');
-  expect(activeKeyScopes(menu)).toEqual(['drill', 'list', 'global']);
-  expect(activeKeyScopes(press(menu, shown, 'filter'))).toEqual(['text', 'drill', 'list', 'global']);
+  expect(activeKeyScopes(menu)).toEqual(['text', 'drill', 'dialog', 'list', 'global']);
   expect(activeKeyScopes(press(menu, shown, 'choose'))).toEqual(['text', 'dialog', 'list', 'global']);
   const second = reduceUiState(menu, { ui: 'move', by: 1 }, shown);
   expect(activeKeyScopes(press(second, shown, 'choose'))).toEqual(['dialog', 'list', 'global']);

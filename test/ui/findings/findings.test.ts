@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { createReason } from '../../../source/model/member-reasons.ts';
 import { formatQuote } from '../../../source/model/quotes.ts';
 import { healthySnapshot, stopped, withChanges } from '../../helpers/snapshots.ts';
 import { action, fakeActions } from '../screens/fake-actions.ts';
@@ -98,4 +99,26 @@ test('in read-only mode, the fix can only be copied', async () => {
   screen.type('fc');
   expect(await screen.until(/copied/)).not.toContain('Enter:');
   expect(screen.raw()).toContain('\x1b]52;c;');
+});
+
+const migrate = "Run the application's migrations on db, or correct the name.";
+
+test.for([
+  [migrate, ['seed backend', 'migrate backend'], 'migrate in backend'],
+  [migrate, ['migrate etcd1', 'db:migrate backend'], 'db:migrate in backend'],
+  [migrate, ['migrate etcd1'], 'migrate in etcd1'],
+  [migrate, ['migrate etcd1', 'db:migrate etcd2'], undefined],
+  [migrate, ['migrate:reset backend', 'make-migration backend'], undefined],
+  [migrate, ['migrate etcd3'], undefined],
+  ['Complete or undo the failed migration.', ['migrate backend'], undefined],
+] as const)('for the fix "%s" and the commands %j, f offers %s', async ([fix, names, expected]) => {
+  const commands = names
+    .map((text) => text.split(' '))
+    .map(([name = '', service = '']) => ({ name, service, run: 'true' }));
+  const reasons = [createReason('containers.client-errors', 'degraded', 'backend', 'backend fails', fix)];
+  const report = { ...view.report, verdict: { level: 'degraded', reasons } } as const;
+  const consoles = { find: () => Promise.reject(new Error('nothing may run')), listCommands: () => commands };
+  const screen = await openScreen({ view: { ...view, report }, actions: fakeActions(), consoles });
+  screen.type('f');
+  expect(/Enter: Run (.*) …/.exec(await screen.until(/Cause and fix/))?.[1]).toBe(expected);
 });

@@ -19,7 +19,13 @@ async function open(
   otherPorts: readonly number[] = [],
 ) {
   const note: Finding = {
-    ...createReason('containers.last-failure', 'ok', 'web', 'web was last seen failing'),
+    ...createReason(
+      'containers.last-failure',
+      'ok',
+      'web',
+      'web was last seen failing',
+      "Run the application's migrations.",
+    ),
     failedRequest: `GET ${path.replace(/\?.*/, '')}`,
   };
   const requests: string[] = [];
@@ -56,6 +62,17 @@ test.for([
   screen.type('\r');
   await screen.until(new RegExp(`/cart with ${status}`));
   expect([requests, isRecovered()]).toEqual([[`GET ${path}`], expected]);
+});
+
+test("while Enter offers the team's command, r sends the request", async () => {
+  const listCommands = () => [{ name: 'migrate', service: 'web', run: 'true' }];
+  const consoles = { find: () => Promise.reject(new Error('nothing may run')), listCommands };
+  const { screen, requests } = await open(200, '/cart', { actions: fakeActions(), consoles });
+  screen.type('f');
+  await screen.until(/Enter: Run migrate in web.*\n.*r: Send GET \/cart again/);
+  screen.type('r');
+  await screen.until(/cart with 200/);
+  expect(requests).toEqual(['GET /cart']);
 });
 
 test('a request that has failed since the offer is not sent in its place', async () => {

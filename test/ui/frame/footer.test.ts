@@ -54,3 +54,31 @@ test('a project without containers has the key for profiles, but none for logs o
   expect(footer).toContain('P profile');
   expect(footer).not.toMatch(/logs|drills/);
 });
+
+const keeps = ({ service }: { readonly service: string | null }): boolean =>
+  service === 'backend' || service === 'redis1';
+const oneDatabase: Snapshot = {
+  ...healthy,
+  containers: healthy.containers.filter(keeps).map((kept) => (kept.role === 'backend' ? { ...kept, hasBuild: true } : kept)),
+  etcd: null,
+  patroni: null,
+  sentinel: null,
+  redis: healthy.redis?.slice(0, 1) ?? null,
+};
+
+test.each([80, 120])(
+  'in %i columns, one database has rebuild, console and snapshots before drills',
+  async (columns) => {
+    const screen = await openStack(oneDatabase, columns);
+    screen.type('/backend\r');
+    const footer = footerOf(await screen.until(/B rebuild/));
+    expect(footer).toMatch(/B rebuild .*l logs .*V snapshot .*E console .*\? help/);
+    expect(footer).not.toMatch(/drills|topology/);
+  },
+);
+
+test.each(['?', 'z', '\r'])('after %j, the footer shows one way back', async (key) => {
+  const screen = await openStack(healthy, 60);
+  screen.type(key);
+  expect(footerOf(await screen.until(/Esc back/))).not.toMatch(/q (close|quit)/);
+});

@@ -121,6 +121,27 @@ test('the verdict is shown for other actions, after the start, in the past and w
   expect(listWaits(allStopped, view, startingAll, { isPaused: true })).toBeNull();
 });
 
+const listWaitsElsewhere = (view: StackView) =>
+  findOwnStart({ view: { isComingUp: true, ...view }, state: initialUiState, actions: null })?.waitsFor ?? null;
+const justStarted = services.map((service) => h.withContainerFields(service, { startedAt: h.now - 5_000 }));
+
+test.each([
+  ['everything is starting', viewOf(allStarting), services.toSorted()],
+  ['a cluster has no leader yet', viewOf(change(...justStarted, h.noLeader)), ['patroni']],
+  ['the rest is still stopped', viewOf(h.withChanges(change(stoppedBefore('backend')), ...justStarted)), ['backend']],
+  ['nothing runs yet', viewOf(allStopped), null],
+  ['all is well', viewOf(change(...justStarted)), null],
+  ['a cluster that ran before has no leader', viewOf(change(h.starting('backend'), h.noLeader)), null],
+  [
+    'a container is unhealthy',
+    viewOf(change(...justStarted, h.withContainerFields('backend', { health: 'unhealthy' }))),
+    null,
+  ],
+  ['it has failed or stalled', { ...viewOf(allStarting), isComingUp: false }, null],
+])('a start made elsewhere, when %s', (_, view, expected) => {
+  expect(listWaitsElsewhere(view)?.toSorted() ?? null).toEqual(expected);
+});
+
 test.each([60, 120])('at %i columns, the header says STARTING from u until the start has ended', async (columns) => {
   const actions = { ...fakeActions(), list: () => [startAll] };
   const screen = await openScreen({ size: [columns, 40], view: viewOf(allStopped), actions });

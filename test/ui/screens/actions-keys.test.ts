@@ -76,7 +76,8 @@ test('an action can be chosen from the menu, confirmed, followed, left running, 
 test.each([
   ['done', 'x', /Actions ── patroni1/],
   ['done', 'P', /Profiles ──/],
-  ['failed', 'x', /✖ Failed after/],
+  ['failed', 'x', /Actions ── patroni1.*\n.*failed +Show why.*\n.*Restart/],
+  ['failed', 'x\r', /✖ Failed after/],
 ] as const)('if an action with a hidden panel has ended as %s, %s opens %s', async (stage, key, opened) => {
   const actions = fakeActions();
   actions.setProgress(done({ stage }));
@@ -342,8 +343,11 @@ test('the output of a failed build opens at its first error, and scrolls to both
   screen.type('x');
   await screen.until(/S stop action/);
   const lines = Array.from({ length: 50_000 }, (_, index) => `line ${index} ${'word '.repeat(index % 50)}`);
-  actions.setProgress(done({ stage: 'failed', result: 'building web failed', whole: { lines, start: 700 } }));
+  actions.setProgress(
+    done({ stage: 'failed', result: 'building web failed', whole: { lines, start: 700, firstError: 702 } }),
+  );
   expect(await screen.until(/Failed after 12 s: building web failed/)).toMatch(/PgDn *\n *│ line 700\b/);
+  expect(screen.raw()).toContain('\x1b[1m\x1b[31m│ \x1b[39mline 702 ');
   screen.type('k');
   await screen.until(/│ word.*\n *│ line 700\b/);
   screen.type('G');

@@ -160,7 +160,7 @@ const situations: readonly Situation[] = [
       result:
         'timed out after 30 s: patroni1 did not become the leader. No container was stopped; run the action again to resume.',
     }),
-    keys: 'x',
+    keys: 'x\r',
     until: /✖ Failed after 12 s: timed out after 30 s/,
     facts: [/minimal ✖ failed/, /\+4\.1 s +patroni1 takes over/],
     golden: 'failed',

@@ -62,7 +62,7 @@ test('E opens a client on the cluster leader from the containers pane, and on th
     screen.type(keys);
     await begun();
     end();
-    await screen.until(/q quit/);
+    await screen.until(/Esc back/);
   }
   expect(requests).toEqual(['cluster of etcd2', 'client of patroni1', 'client of redis2']);
 });

@@ -119,23 +119,33 @@ test('the dialog shows the error when a drill fails to start', async () => {
   await screen.until(/> patroni2▏ ✖ another drill is running/);
 });
 
-test('the drill menu refreshes when opened, and can be navigated and filtered', async () => {
+test('the drill menu refreshes when opened, and can be navigated and searched', async () => {
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   const before = drills.calls.length;
   screen.type('!');
   await screen.until(/Failure drills/);
   expect(drills.calls.slice(before)).toEqual(['refresh']);
-  screen.type('G');
+  screen.type('\x1b[F');
   await screen.until(/all at once ── cascade/);
-  screen.type('k');
+  screen.type('\x1b[A');
   await screen.until(/lose quorum ── etcd-quorum-loss/);
   expect(screen.text()).toMatch(/etcd can lose 1 .*deliberately takes down 2/);
-  screen.type('/redis\r');
+  screen.type('/redis kill');
   await screen.until(/kill master ── redis-master-kill/);
   expect(screen.text()).not.toMatch(/switch over +patroni2/);
   screen.type('\r');
   await screen.until(/Type redis1 and press Enter/);
+});
+
+test('in the drill menu, the keys of other screens are typed into the search, and Esc closes it at once', async () => {
+  const screen = await openScreen({ drills: fakeDrills() });
+  screen.type('!quorum');
+  expect(await screen.until(/: quorum▏.*── etcd-quorum-loss/s)).toMatch(/Enter show plan .*Esc close/);
+  screen.type('HTv?');
+  await screen.until(/: quorumHTv\?▏.*no drill matches/s);
+  screen.type('\x1b');
+  await screen.until(/1 Containers/);
 });
 
 test('a drill view that does not fit scrolls to the end and back to the top', async () => {
@@ -294,7 +304,7 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
   screen.type('!');
   await screen.until(/Failure drills/);
   expect(screen.timers()).toBe(idle);
-  screen.type('q');
+  screen.type('\x1b');
   await screen.until(/1 Containers/);
 
   drills.setProgress(progress());
@@ -328,6 +338,6 @@ test("a small screen pages through a drill's details, and starts again at the ne
   expect(await screen.until(/page 1 of 3/)).not.toMatch(/healing/);
   screen.type('\x1b[C');
   await screen.until(/page 2 of 3.*healing/s);
-  screen.type('j');
+  screen.type('\x1b[B');
   await screen.until(/page 1 of 3.*summary/s);
 });

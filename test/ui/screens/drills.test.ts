@@ -66,7 +66,7 @@ const situations: readonly Situation[] = [
   },
   {
     name: 'a drill with unmet prerequisites',
-    keys: '!jjjjjj\r',
+    keys: `!${'\x1b[B'.repeat(6)}\r`,
     until: /cannot run now/,
     facts: [
       /switch over ── patroni-switchover/,

@@ -219,7 +219,7 @@ describe('commands that change the stack or need live data are refused in the pa
     const screen = await open({ drills });
     screen.type('!');
     await screen.until(/patroni-leader-kill/);
-    screen.type('v');
+    screen.type('\x10events\r');
     await screen.until(/Incidents/);
     screen.type('\r');
     const text = await screen.until(/PAST/);

@@ -65,8 +65,8 @@ test('a dialog that throws cannot be confirmed', async () => {
 test('after a key that throws, the keys that came with it still work', async () => {
   allowInternalErrors();
   const screen = await openScreen({ drills: { ...fakeDrills(), refresh: throwBug } });
-  screen.type('!q?');
-  await screen.until(/cannot handle a key: planted bug.*Keys/s);
+  screen.type('!redis');
+  await screen.until(/cannot handle a key: planted bug.*: redis▏/s);
 });
 
 test('a view that nothing can draw does not leave the last verdict on the screen', async () => {

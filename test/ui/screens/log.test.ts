@@ -28,7 +28,7 @@ for (const [columns, rows] of sizes) {
   test(`follows all services with the newest line last, at ${columns}×${rows}`, async () => {
     const screen = await openAllLogs(fakeLogs(failover), [columns, rows]);
     const text = screen.text();
-    expect(text).toMatch(/following ─+ \d+–58 of 58/);
+    expect(text).toMatch(/following ─+ \d+–52 of 52/);
     expect(text).toMatch(/21:04:05(\.500)? patroni1 {2}E duplicate key value violat.* \+2 lines/);
     expect(text).not.toContain('DETAIL:');
     expect(text).toMatch(/patroni2 +── restarted ───/);

@@ -17,7 +17,7 @@ import { openScreen, viewOf } from './screen.ts';
 
 const facts = [
   ['the verdict', /● OK/],
-  ['tolerances', /etcd( can lose)? 1 {2}pg( can lose)? 1 {2}redis( can lose)? 2 {2}sentinel( can lose)? 1/],
+  ['tolerances', /etcd can lose 1 {2}pg can lose 1 {2}redis can lose 2|can lose 1 etcd, 1 pg, 2 redis, 1 sentinel/],
   ['etcd quorum', /quorum 3\/3/],
   ['the Patroni leader', /patroni2 ★ +leader/],
   ['the sync standby', /patroni1 +sync standby/],
@@ -38,7 +38,7 @@ for (const [columns, rows] of [
 
 test.each([
   [200, 'etcd can lose 1  pg can lose 1  redis can lose 2  sentinel can lose 1'],
-  [80, 'can lose: etcd 1  pg 1  redis 2  sentinel 1'],
+  [80, 'can lose 1 etcd, 1 pg, 2 redis, 1 sentinel'],
 ])('at %i columns the header shows the tolerance as "%s", and the time', async (columns, tolerance) => {
   const screen = await openScreen({ size: [columns, 24] });
   expect(screen.text().split('\n')[0]).toMatch(new RegExp(`${tolerance} .*21:04:11`));
@@ -47,7 +47,7 @@ test.each([
 test.each([60, 80, 120])('at %i columns the header names the project and its profile', async (columns) => {
   const view = viewOf(withChanges(healthySnapshot(), stopped('redis3')));
   const screen = await openScreen({ size: [columns, 24], view });
-  expect(screen.text().split('\n')[0]).toMatch(/DEGRADED +paws · full .*redis (can lose )?1/);
+  expect(screen.text().split('\n')[0]).toMatch(/DEGRADED +paws · full .*(redis can lose 1|1 redis)/);
 });
 
 test.each([

@@ -17,7 +17,7 @@ import type { ActionController } from '../../../source/systems/contract/actions/
 import type { Doctor } from '../../../source/systems/contract/diagnosis/check.ts';
 import type { DrillController } from '../../../source/systems/contract/drills/types.ts';
 import type { SessionMonitor } from '../../../source/systems/contract/sessions.ts';
-import type { StackSwitcher } from '../../../source/ui/dependencies.ts';
+import type { CheckoutStore, StackSwitcher } from '../../../source/ui/dependencies.ts';
 import type { Clock } from '../../../source/ui/frame/use-view.ts';
 import { loadUiModules, runTerminalUi } from '../../../source/ui/run.tsx';
 import { createJobControl } from '../../../source/ui/terminal/job-control.ts';
@@ -55,6 +55,7 @@ export type ScreenTestOptions = {
   /** Builds the history navigation on top of the store through which the test publishes views. */
   readonly timeTravel?: (store: MonitorStore) => TimeTravel;
   readonly readOnlyReason?: string;
+  readonly checkout?: CheckoutStore;
   readonly readOtherFolder?: () => string;
   readonly reportAt?: (at: number) => DrillReport | null;
   readonly recording?: RecordingControls;

@@ -90,7 +90,7 @@ test('the consoles of the other systems show their initial output, and connectio
     const running = commandLines().join('\n');
     for (const secret of secrets) expect(running).not.toContain(secret);
     terminal.press(leave);
-    await terminal.waitFor(/q quit/);
+    await terminal.waitFor(/\? help/);
   };
   await open('2E', /etcdctl on etcd1[\s\S]*IS LEADER[\s\S]*PEER ADDRS[\s\S]*\$$/, '^D');
   await open('4E', /redis-cli on redis1[\s\S]*6379>$/, '^D');

@@ -4,7 +4,7 @@ import { execInService, findDrillLeftovers, resultOf, testProcessMarker } from '
 import { now, type PtyTerminal } from '../../helpers/pty.ts';
 import { containerOf, ensureStack, eventually, okReport, project, waitUntilHealthy } from '../../helpers/stack.ts';
 import { expectWithinMs } from '../../helpers/time-limits.ts';
-import { openDrillMenuAt, openScreen } from './live-screen.ts';
+import { openDrillMenuAt, openScreen, waitForReadyDrill } from './live-screen.ts';
 
 beforeAll(ensureStack);
 
@@ -102,10 +102,8 @@ test('Ctrl+C during a drill heals the fault, restores the terminal and exits wit
 async function holdFault(terminal: PtyTerminal, fault: string, member: string): Promise<void> {
   terminal.press(`g${'j'.repeat(Number(member.at(-1)) - 1)}!`);
   await terminal.waitFor(/Failure drills ── \d+ drills/);
-  terminal.press(`/hold-${fault}`);
-  await terminal.waitFor(new RegExp(`── hold-${fault}:${member} ─`));
-  terminal.press('Enter');
-  await terminal.waitFor(/\byes │/, 15_000);
+  terminal.press(`hold-${fault}`);
+  await waitForReadyDrill(terminal, `hold-${fault}:${member}`);
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`Type ${member} and press Enter`), 45_000);
   terminal.press(member);

@@ -12,16 +12,18 @@ export async function openScreen(ready: RegExp, options: TerminalOptions = {}): 
   return terminal;
 }
 
-/** Starts the UI on a healthy stack and filters the drill menu to one drill. */
+/** Waits until the drill menu's search has put this drill first, and it can run. */
+export async function waitForReadyDrill(terminal: PtyTerminal, id: string): Promise<void> {
+  await terminal.waitFor(new RegExp(`READY │\\n.*\\byes │[^]*── ${id} ─`), 30_000);
+}
+
+/** Starts the UI on a healthy stack and selects one drill in the menu. */
 export async function openDrillMenuAt(id: string): Promise<PtyTerminal> {
   const terminal = await openScreen(/● OK/, { env: testProcessMarker });
   terminal.press('!');
   await terminal.waitFor(/Failure drills ── \d+ drills/);
-  terminal.press('/');
   terminal.press(id);
-  await terminal.waitFor(new RegExp(`── ${id} ─`));
-  terminal.press('Enter');
-  await terminal.waitFor(/\byes │/, 15_000);
+  await waitForReadyDrill(terminal, id);
   return terminal;
 }
 

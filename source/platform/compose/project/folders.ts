@@ -23,7 +23,7 @@ export function listEntries(folder: string): readonly string[] {
 }
 
 /** Finds the enclosing Git repository or worktree, unless that is the home folder (dotfiles), which holds every project. */
-function findRepositoryRoot(folder: string, env: NodeJS.ProcessEnv): string | undefined {
+export function findRepositoryRoot(folder: string, env: NodeJS.ProcessEnv): string | undefined {
   const root = listAncestors(folder).find((path) => existsSync(join(path, '.git')));
   return root === undefined || isSamePath(env.HOME, root) ? undefined : root;
 }

@@ -223,7 +223,12 @@ export type ComposeDependencies = {
 };
 
 /** All that a failed program printed. `start` is the index of the line at which to open it. */
-export type WholeOutput = { readonly lines: readonly string[]; readonly start: number };
+export type WholeOutput = {
+  readonly lines: readonly string[];
+  readonly start: number;
+  /** The index of the line to stress; -1 if no line looks like an error. */
+  readonly firstError: number;
+};
 
 /** A running or finished action. */
 export type ActionProgress = {

@@ -66,7 +66,9 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
   else if (!load.isDone) await Promise.race([load.result, sleep(remainingMs)]);
 
   const { latest, isDone } = load;
-  const advice = isShippedFile(selection.files.path) ? {} : await readAdvice(selection, query, load.startedAt);
+  const { files } = selection;
+  const isShipped = isShippedFile(files.path);
+  const advice = isShipped ? {} : await readAdvice(selection, query, load.startedAt);
   const project = latest === null ? null : await applyDefinition(latest, query, selection, advice);
   const comparing = query.watch?.comparing;
   const folder = latest?.project?.folder;
@@ -85,6 +87,7 @@ export async function discoverProject(query: Query): Promise<DiscoveredProject |
       ...(project?.complete(stack) ?? stack),
       ...(isDone ? { isOutdated } : { rediscoverAfterMs: quickLoadMs }),
       ...(comparing && { comparing }),
+      ...(!isShipped && { folder: files.folder }),
     }),
   };
 }

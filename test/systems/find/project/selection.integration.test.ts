@@ -86,3 +86,23 @@ test('settings beat the remembered files and those of the containers', async () 
   await run(mine, 'up . --reset-files --yes');
   expect(await mine.variablesOf('web')).toContain('API=sandbox');
 });
+
+test('a project that has never run is stopped, and a start by Compose is no outage', async () => {
+  const unknown = openScreen(projectOf({}), ['--project', `${other.name}-never`]);
+  await unknown.waitFor(/STOPPED .*\n.* has no containers/, timeoutMs);
+
+  const command = ['sh', '-c', 'until [ -e /tmp/go ]; do sleep 0.1; done; exec redis-server'];
+  const healthcheck = { test: 'redis-cli ping', interval: '1s', retries: 120 };
+  const mine = projectOf({
+    'compose.yaml': {
+      services: { cache: { image: 'paws-top/redis', command, healthcheck, labels: { 'paws-top.system': 'redis' } } },
+    },
+  });
+  const screen = openScreen(mine, []);
+  await screen.waitFor(/STOPPED/, timeoutMs);
+  await mine.compose('up -d');
+  await screen.waitFor(/STARTING .*waiting for cache/, timeoutMs);
+  await mine.compose('exec cache touch /tmp/go');
+  await screen.waitFor(/● OK/, timeoutMs);
+  expect(screen.sent()).not.toContain('DOWN');
+});
