@@ -1,6 +1,8 @@
 /** Sends one system's test write each second, and reports outages and lost writes. */
+
 import { ignoreError } from '../base/debug.ts';
 import { containError, reportIfBug } from '../base/internal-errors.ts';
+import { shortenToTick } from '../base/tick.ts';
 import { withRequestTimeout } from '../base/timeout.ts';
 import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import type { MemberAccess } from '../model/access.ts';
@@ -194,7 +196,7 @@ export class HeartbeatWriter {
   #chooseIntervalMs(now: number): number {
     const isRecentOutage = this.#outage !== null && now - this.#outage.since < fastRetryLimitMs;
     if (isRecentOutage) return retryMs;
-    if (this.#lastAck !== null) return writeIntervalMs;
+    if (this.#lastAck !== null) return shortenToTick(writeIntervalMs);
     return Math.min(maxBackoffMs, writeIntervalMs * this.#ticksBeforeFirstAck);
   }
 

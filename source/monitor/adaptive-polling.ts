@@ -3,7 +3,9 @@
  * timed accurately. `createAdaptivePolling` decides whether to poll fast, `createPollScheduler` runs the timer, and the
  * `triggerOf…` functions pick the events that start fast polling.
  */
+
 import type { EventInput, StackComponent } from '../base/events.ts';
+import { placeTicksBetweenPolls, tickMs } from '../base/tick.ts';
 import type { SystemName, Topology } from '../base/topology.ts';
 import type { Report } from '../model/report.ts';
 import type { ContainerEvent } from '../platform/container.ts';
@@ -150,6 +152,7 @@ export function createPollScheduler(intervalMs: number, poll: (isQuick: boolean)
     const now = performance.now();
     const isQuick = now < lastFullPollAt + intervalMs - slackMs;
     if (!isQuick) lastFullPollAt = now;
+    if (!isQuick && intervalMs % tickMs === 0) placeTicksBetweenPolls(dueAt);
     poll(isQuick);
     // Quick polls skip some members, so they must not delay the next full poll.
     schedule(Math.min(dueAt + waitMs(), lastFullPollAt + intervalMs));

@@ -1,8 +1,10 @@
 import { reportIfBug } from '../base/internal-errors.ts';
+import { shortenToTick } from '../base/tick.ts';
 import { failIfHung } from '../base/timeout.ts';
 import type { Container } from '../base/topology.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { ContainerEvent } from '../platform/container.ts';
+import { type PollHints, refreshIntervalMs } from '../systems/clients/connection.ts';
 import { createDeferredCall } from './deferred-call.ts';
 import { discoveryKeyOf, isWithoutContainers, mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
 import type { PlatformWatcher } from './platform-watch.ts';
@@ -19,8 +21,8 @@ type DiscoveryListener = {
   /** Returns null once the monitor has stopped. */
   readWatch(): PlatformWatcher | null;
   isHealthy(): boolean;
-  /** Whether discovery must wait for everything that it reads. */
-  isThorough(): boolean;
+  /** `isThorough` means that discovery must wait for everything that it reads. */
+  readHints(): Required<Pick<PollHints, 'isThorough' | 'isIdle'>>;
   /** Loads what a stack needs, before it is passed to `onDiscovered`. */
   prepare(discovered: DiscoveredStack): Promise<void>;
   /** `current` adds the members that have gone missing, and the containers' present states. */
@@ -106,7 +108,9 @@ export class DiscoveryFollower {
     const { details, uninspected } = watch;
     if (uninspected.length > 0) return true;
     const isSame = details.length === last.details.length && details.every((entry, at) => entry === last.details[at]);
-    return !isSame || this.#options.now() - last.at >= unchangedRediscoveryMs;
+    return (
+      !isSame || this.#options.now() - last.at >= refreshIntervalMs(unchangedRediscoveryMs, this.#listener.readHints())
+    );
   }
 
   /**
@@ -139,7 +143,7 @@ export class DiscoveryFollower {
       try {
         const stackName = this.#isStackChosen ? this.stack?.topology.stack || null : null;
         const neverInspected = watch.uninspected.filter(({ detailsAt }) => detailsAt === null);
-        const isThorough = this.#listener.isThorough();
+        const { isThorough } = this.#listener.readHints();
         const discovering = this.#options.discover(
           watch.platform,
           watch.details,
@@ -186,7 +190,8 @@ export class DiscoveryFollower {
 
   /** Runs discovery again when the project's files change, and when their comparison with the containers has ended. */
   #followFiles({ isOutdated, comparing }: DiscoveredStack): void {
-    if (isOutdated !== undefined && this.#options.followsProject) this.#fileCheck.schedule(fileCheckIntervalMs);
+    if (isOutdated !== undefined && this.#options.followsProject)
+      this.#fileCheck.schedule(shortenToTick(fileCheckIntervalMs));
     if (comparing === undefined || comparing === this.#awaitedComparison) return;
 
     this.#awaitedComparison = comparing;
@@ -199,6 +204,6 @@ export class DiscoveryFollower {
   /** Polls the files' times, because file notifications miss editors that replace a file, and some shared folders. */
   #checkFiles(): void {
     if (this.stack?.isOutdated?.()) this.rediscover();
-    else this.#fileCheck.schedule(fileCheckIntervalMs);
+    else this.#fileCheck.schedule(shortenToTick(fileCheckIntervalMs));
   }
 }

@@ -4,7 +4,6 @@
  *
  * The main path is `#pollOnSchedule`, `#pollRound`, `#publish`, and `#assessAndPublish`.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ignoreError } from '../base/debug.ts';
 import { toProblem } from '../base/errors.ts';
 import type { EventInput } from '../base/events.ts';
@@ -14,7 +13,7 @@ import type { ProjectCommand } from '../base/project-command.ts';
 import { failIfHung } from '../base/timeout.ts';
 import { latencyMultiplier, timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import { compareByName, isCutOff, type Member } from '../base/topology.ts';
-import { setCancellableTimeout, startCountdown } from '../base/wait.ts';
+import { pause, setCancellableTimeout, startCountdown } from '../base/wait.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { MembersBySystem } from '../model/by-system.ts';
 import type { WatchStatus } from '../model/compose-watch.ts';
@@ -177,7 +176,7 @@ class StackMonitor {
       pollsOnSchedule: () => this.#isStarted,
       hintsFor: ({ container }) => ({
         wasSignalled: this.#shutdowns.wasSignalled(this.#discovery.containers.get(container)?.id),
-        isThorough: this.#thoroughRequests > 0,
+        ...this.#readHints(),
       }),
     });
     this.#usage = createResourceUsageTracker(now, this.idle.skippedTime);
@@ -271,7 +270,7 @@ class StackMonitor {
     const details = this.#watch?.details ?? [];
     if (!details.some(({ container }) => container.state === 'running' && isHidden(container.name))) return;
     await this.#usage.sample(platform, details, isHidden, 'baseline');
-    await sleep(hiddenUsageSampleMs);
+    await pause(hiddenUsageSampleMs);
     await this.#usage.sample(platform, details, isHidden, 'reading');
   }
 
@@ -373,11 +372,15 @@ class StackMonitor {
     return this.#watch;
   }
 
+  #readHints(): { readonly isThorough: boolean; readonly isIdle: boolean } {
+    return { isThorough: this.#thoroughRequests > 0, isIdle: this.idle.isIdle() };
+  }
+
   #createDiscoveryFollower(): DiscoveryFollower {
     return new DiscoveryFollower(this.#options, this.#supervisor, {
       readWatch: () => this.#watch,
       isHealthy: () => this.store.get()?.report.verdict.level === 'ok',
-      isThorough: () => this.#thoroughRequests > 0,
+      readHints: () => this.#readHints(),
       prepare: async ({ topology }) => {
         if (topology.project !== undefined) await this.#loadStartAndStop();
         if (topology.members.length > 1) await this.#loadLinkArchive();
@@ -627,8 +630,9 @@ class StackMonitor {
     const stack = this.#discovery.stack?.topology.stack;
     if (platform && stack) await this.#readUnhealed(stack, platform);
 
-    const deadline = sleep(roundDeadlineMs * latencyMultiplier(), null, { ref: false });
-    await Promise.race([Promise.all([polled, sampled]), deadline]);
+    const answered = new AbortController();
+    const deadline = pause(roundDeadlineMs * latencyMultiplier(), answered.signal);
+    await Promise.race([Promise.all([polled, sampled]), deadline]).finally(() => answered.abort());
     this.#isFirstPollDone ||= this.#hasPolledEveryMember();
     this.#publish([], kind);
     isRoundOver = true;

@@ -1,6 +1,7 @@
 import { debug, logIgnoredError } from '../base/debug.ts';
 import { fallbackOnStackError, StackError, toProblem } from '../base/errors.ts';
 import { reportIfBug, restartOnError } from '../base/internal-errors.ts';
+import { shortenToTick } from '../base/tick.ts';
 import { pause } from '../base/wait.ts';
 import type { PlatformConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerDetails, ContainerEvent, ListedContainer, UninspectedContainer } from '../platform/container.ts';
@@ -402,7 +403,7 @@ class ReconnectingWatcher implements PlatformWatcher {
   /** Notices a dead engine, by rejecting, and picks up the changes that no event reports. */
   async #pingPeriodically(platform: Platform, signal: AbortSignal): Promise<never> {
     for (let count = 1; !signal.aborted; count += 1) {
-      await pause(pingIntervalMs, signal);
+      await pause(shortenToTick(pingIntervalMs), signal);
       if (signal.aborted) break;
 
       await platform.ping();

@@ -1,6 +1,7 @@
 import { ignoreError } from '../../base/debug.ts';
 import type { EventInput } from '../../base/events.ts';
 import { formatSeconds, sanitizeLine } from '../../base/format.ts';
+import { shortenToTick } from '../../base/tick.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { describeInitiator, type FaultTracker, type TrackedFault } from '../../journal/fault-log.ts';
 import { isActionEntry, isLedgerCleanupEntry } from '../../journal/journal-entry.ts';
@@ -10,7 +11,7 @@ import type { JournalEntry } from '../../systems/contract/drills/types.ts';
 import { readDrillReportsSince } from './history.ts';
 
 /** The journal polling interval, in ms. A new drill is reported within this time. */
-const pollIntervalMs = 500;
+const pollIntervalMs = 1_000;
 /** How long to poll for a drill's report after its journal entry is gone, in ms. The disk may be slow. */
 const reportTimeoutMs = 20_000;
 
@@ -35,8 +36,14 @@ export function startDrillEventEmitter(options: {
   const reportedKeys = new Set<string>();
   let readReportsUntil = Number.NEGATIVE_INFINITY;
   let isReading = false;
+  let timer: NodeJS.Timeout;
+
+  function schedulePoll(): void {
+    timer = setTimeout(poll, shortenToTick(intervalMs)).unref();
+  }
 
   function poll(): void {
+    schedulePoll();
     for (const fault of log.poll()) emitChanges(fault);
     if (Date.now() < readReportsUntil && !isReading) void readReports();
   }
@@ -65,9 +72,8 @@ export function startDrillEventEmitter(options: {
     }
   }
 
-  const timer = setInterval(poll, intervalMs);
-  timer.unref();
-  return { close: () => clearInterval(timer) };
+  schedulePoll();
+  return { close: () => clearTimeout(timer) };
 }
 
 /** The faults for which the engine emits its own events. */

@@ -1,5 +1,7 @@
 /** Reads the new lines of one log at a bounded cost: a quiet log is followed, and a flooded one is sampled. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { shortenToTick } from '../../base/tick.ts';
 import { streamLogLines, type TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 
@@ -10,7 +12,7 @@ export const maxKeptLines = 1_000;
 /** A crash loop slows the engine. */
 const readTimeoutMs = 3_000;
 /** The lines of one message arrive separately, and are passed on together. */
-const batchMs = 450;
+const batchMs = 500;
 
 /** `isCutOff` means that these are the first lines read, and that the log has earlier ones. */
 export type OnLines = (lines: readonly TimedLine[], isCutOff: boolean) => void;
@@ -70,7 +72,7 @@ export class LogTail {
     };
 
     await this.#stream({ tail: budget.lines, follow: true }, signal, lines, (bytes) => {
-      timer ??= setTimeout(flush, batchMs).unref();
+      timer ??= setTimeout(flush, shortenToTick(batchMs)).unref();
       const now = performance.now();
       if (now - period.start > budget.periodMs) period = { start: now, lines: 0, bytes: 0 };
       period.bytes += bytes;

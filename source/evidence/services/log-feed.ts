@@ -114,7 +114,11 @@ export class StackLogFeed implements LogFeed {
 
   #open(container: Container, source: FollowedLog): ServiceLog {
     const redact = createContainerRedactor(source.details, this.#monitor.readPlatform()?.details ?? []);
-    const log = new ServiceLog({ container, source, redact, onChange: this.#onChange });
+    // A member's lines are mostly routine ones that the pane hides, so they wait for the frame of the next poll.
+    const onChange = (): void => {
+      if (isApplication(container) || container.name === this.#shown) this.#onChange();
+    };
+    const log = new ServiceLog({ container, source, redact, onChange });
     this.#readOlderLines(log).catch(ignoreError('read the older lines of a log'));
     return log;
   }

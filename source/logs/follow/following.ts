@@ -2,6 +2,7 @@ import { logIgnoredError } from '../../base/debug.ts';
 import { toProblem } from '../../base/errors.ts';
 import { reportIfBug, restartOnError } from '../../base/internal-errors.ts';
 import { displayName, nameOneOff, stripComposeTempPrefix } from '../../base/replicas.ts';
+import { shortenToTick } from '../../base/tick.ts';
 import { serviceWithHostSuffix } from '../../base/topology.ts';
 import { createListeners } from '../../monitor/store.ts';
 import type { ContainerDetails, ContainerEvent, UninspectedContainer } from '../../platform/container.ts';
@@ -358,7 +359,7 @@ class ReconnectingLogFollower implements HeadlessLogFollower {
   /** Notices a dead engine, by rejecting, and inspects the containers whose details may be outdated. */
   async #pingPeriodically(platform: Platform, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await this.#sleep(pingIntervalMs);
+      await this.#sleep(shortenToTick(pingIntervalMs));
       if (signal.aborted) return;
       await platform.ping();
 

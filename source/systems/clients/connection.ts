@@ -105,8 +105,17 @@ export type PollHints = {
   readonly wasSignalled?: boolean;
   /** Also repeat the requests that are otherwise sent only every few seconds, if a verdict depends on them. */
   readonly isThorough?: boolean;
+  /** The stack is healthy and quiet, and the screen is unattended. */
+  readonly isIdle?: boolean;
   readonly onRoundTrip?: (ms: number) => void;
 };
+
+const idleRefreshFactor = 6;
+
+/** Returns how often to read again what seldom changes and shows no kill or hang, such as settings or a member list. */
+export function refreshIntervalMs(normalMs: number, hints: PollHints | undefined): number {
+  return hints?.isIdle ? idleRefreshFactor * normalMs : normalMs;
+}
 
 /** Sends one request of a poll, and reports how long its answer took. */
 export async function timeRequest<T>(hints: PollHints | undefined, send: () => Promise<T>): Promise<T> {

@@ -42,11 +42,12 @@ export function useClockRedraw(clock: Clock, store: MonitorStore): void {
       draw();
     };
 
-    // Each update of the store postpones the next tick until the following update is overdue.
+    // Each update of the store postpones the next tick until the following update is overdue. An unattended screen
+    // draws no frame for a poll that is merely late.
     const postponeTick = () => {
       cancel();
       const view = store.get();
-      const updateIntervalMs = view?.isIdle ? view.snapshot.intervalMs : 1000;
+      const updateIntervalMs = view?.isIdle ? 2 * view.snapshot.intervalMs : 1000;
       cancel = clock.after(updateIntervalMs + updateGraceMs, tick);
     };
 

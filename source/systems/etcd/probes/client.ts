@@ -11,6 +11,7 @@ import {
   type PollHints,
   type Probe,
   type ProbeConnection,
+  refreshIntervalMs,
   timeRequest,
 } from '../../clients/connection.ts';
 import {
@@ -58,7 +59,10 @@ export function openEtcdGrpcProbe(access: MemberAccess, timeoutMs: number): Prob
       debug?.track('etcd', `${subject} gRPC status`, reading);
 
       const status = await reading;
-      if (hints?.isThorough || performance.now() - memberListFetchedAt > memberListRefreshMs) {
+      if (
+        hints?.isThorough ||
+        performance.now() - memberListFetchedAt > refreshIntervalMs(memberListRefreshMs, hints)
+      ) {
         // Request the member list last: a learner rejects the request, and etcd3 then closes the connection.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
         debug?.track('etcd', `${subject} gRPC member list`, list);

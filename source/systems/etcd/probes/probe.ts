@@ -6,6 +6,7 @@ import {
   formatMemberWithAddress,
   type PollHints,
   type Probe,
+  refreshIntervalMs,
   timeRequest,
 } from '../../clients/connection.ts';
 import { etcdTokens, isTokenRejected, parseLoginAnswer, toGatewayError } from '../../clients/etcd-api/gateway.ts';
@@ -102,7 +103,7 @@ function openGatewayProbe(access: MemberAccess, timeoutMs: number): Probe<EtcdPr
         isLoginChecked = false;
       }
       const result = await readStatus(client, hints, startedAt);
-      if (performance.now() - memberListFetchedAt > memberListRefreshMs) {
+      if (performance.now() - memberListFetchedAt > refreshIntervalMs(memberListRefreshMs, hints)) {
         const list = nullOnFailureOrTimeout(
           (signal) => timeRequest(hints, () => client.post('/v3/cluster/member/list', { linearizable: false }, signal)),
           Math.floor(memberListTimeoutMs(timeoutMs, startedAt)),

@@ -6,6 +6,7 @@
 
 import { numberOrZero, recordOrEmpty, stringOrEmpty } from '../../../base/fields.ts';
 import type { PollHints } from '../../clients/connection.ts';
+import { refreshIntervalMs } from '../../clients/connection.ts';
 import { createProbeError } from '../../clients/failures.ts';
 import type { MemberHttpClient } from '../../clients/http.ts';
 import type { EtcdProbeResult } from '../types.ts';
@@ -37,7 +38,7 @@ export function createPublicStatusReader(
     const [raft, health] = await Promise.all([readPublicRaftStatus(client), client.get('/health?serializable=true')]);
     if (raft.memberId === '') throw createProbeError('garbage', subject, undefined, '/debug/vars has no Raft status');
 
-    if (hints?.isThorough || performance.now() - metricsReadAt > memberListRefreshMs) {
+    if (hints?.isThorough || performance.now() - metricsReadAt > refreshIntervalMs(memberListRefreshMs, hints)) {
       metrics = (await client.getText('/metrics')).text;
       metricsReadAt = performance.now();
     }

@@ -15,7 +15,13 @@ import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
 import { withTimeout } from '../../../base/wait.ts';
 import type { MemberAccess } from '../../../model/access.ts';
-import { createPersistentProbe, formatMemberWithAddress, type Probe } from '../../clients/connection.ts';
+import {
+  createPersistentProbe,
+  formatMemberWithAddress,
+  type PollHints,
+  type Probe,
+  refreshIntervalMs,
+} from '../../clients/connection.ts';
 import { createProbeError } from '../../clients/failures.ts';
 import { openMemberHttpClient } from '../../clients/http.ts';
 import { httpReaders } from '../../clients/http-reader.ts';
@@ -52,7 +58,8 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
   let settings: PatroniSettings | null = null;
   /** The member's timeline when the history and the settings were last requested. */
   let historyTimeline: number | null = null;
-  let nextSettingsAt = 0;
+  let settingsRequestedAt = Number.NEGATIVE_INFINITY;
+  let haveSettingsFailed = false;
   let cluster: PatroniClusterView | null = null;
   /** The last status's role, state, timeline and flags. When they change, the cluster view is outdated. */
   let previousStatusKey = '';
@@ -81,8 +88,13 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     };
   }
 
-  async function refreshHistoryAndSettings(getOptional: GetOptional, status: PatroniProbeResult): Promise<void> {
-    const isDue = performance.now() >= nextSettingsAt || historyTimeline !== status.timeline;
+  async function refreshHistoryAndSettings(
+    getOptional: GetOptional,
+    status: PatroniProbeResult,
+    hints: PollHints | undefined,
+  ): Promise<void> {
+    const pauseMs = haveSettingsFailed ? settingsRetryMs : refreshIntervalMs(settingsIntervalMs, hints);
+    const isDue = performance.now() - settingsRequestedAt >= pauseMs || historyTimeline !== status.timeline;
     // Missing settings are requested on every poll, and the history only when it is due.
     if (!isDue && settings !== null) return;
 
@@ -96,8 +108,10 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     if (historyBody !== null) history = parsePatroniHistory(historyBody);
     if (config !== null) settings = parsePatroniSettings(config, status.version);
 
-    const hasFailed = (needsHistory && historyBody === null) || config === null;
-    if (isDue) nextSettingsAt = performance.now() + (hasFailed ? settingsRetryMs : settingsIntervalMs);
+    if (isDue) {
+      haveSettingsFailed = (needsHistory && historyBody === null) || config === null;
+      settingsRequestedAt = performance.now();
+    }
     historyTimeline = status.timeline;
   }
 
@@ -110,7 +124,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
     async query(client, hints, startedAt) {
       if (hints?.isThorough) {
         pollCount = 0;
-        nextSettingsAt = 0;
+        settingsRequestedAt = Number.NEGATIVE_INFINITY;
       }
       const getOptional = createOptionalGetter(client, startedAt);
 
@@ -132,7 +146,7 @@ export function openPatroniProbe(access: MemberAccess, timeoutMs: number): Probe
       previousStatusKey = statusKey;
       name = status.name || findPatroniNameInCluster(clusterBody, access.member) || name;
 
-      await refreshHistoryAndSettings(getOptional, status);
+      await refreshHistoryAndSettings(getOptional, status, hints);
       return { ...status, name, cluster, history, settings };
     },
   });

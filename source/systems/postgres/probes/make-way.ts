@@ -4,8 +4,10 @@
  * its sessions within that time. A new login would wait for the lock, which a copy may hold for minutes. The probe
  * therefore connects to another database meanwhile: the "detour".
  */
+
 import { ignoreError } from '../../../base/debug.ts';
 import { arrayOrEmpty, numberOrZero, stringOrNull } from '../../../base/fields.ts';
+import { shortenToTick } from '../../../base/tick.ts';
 import type { PostgresClient } from '../client.ts';
 import { closeSessions } from '../shutdown/open-sessions.ts';
 import { querySections } from './sections.ts';
@@ -60,7 +62,7 @@ export function makeWayForDatabaseChanges(session: PostgresClient, listener: Lis
       const isBusy = listener.isPolling();
       // The next poll reports a connection that has failed.
       if (!isBusy) await check().catch(ignoreError('look for locked databases'));
-      if (timer !== undefined) checkAfter(isBusy ? busyRetryMs : checkIntervalMs);
+      if (timer !== undefined) checkAfter(isBusy ? busyRetryMs : shortenToTick(checkIntervalMs));
     }, delayMs).unref();
   }
 

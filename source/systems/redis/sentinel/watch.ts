@@ -2,10 +2,12 @@
  * Follows the Sentinels' messages during a drill, to time its failover. `maintainSentinelSubscription` also serves the
  * permanent subscriptions in subscriptions.ts.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PushNotification } from '../../../base/events.ts';
 import { formatSeconds } from '../../../base/format.ts';
 import { reportIfBug, restartOnError } from '../../../base/internal-errors.ts';
+import { shortenToTick } from '../../../base/tick.ts';
 import { withRequestTimeout } from '../../../base/timeout.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import { errorMessageOf } from '../../clients/failures.ts';
@@ -107,7 +109,7 @@ export function maintainSentinelSubscription(options: SentinelSubscriptionOption
       firstAttempt.resolve();
 
       for (;;) {
-        await sleep(options.pingEveryMs, undefined, { signal: stopSignal, ref: false });
+        await sleep(shortenToTick(options.pingEveryMs), undefined, { signal: stopSignal, ref: false });
         await withRequestTimeout(connection.send([['ping']]), requestTimeoutMs, name, stopSignal);
       }
     } catch (error) {
