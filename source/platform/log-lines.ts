@@ -1,7 +1,7 @@
 /** Turns a container's log into lines, for everything that draws conclusions from it. The log view has its own pipeline. */
 import { StackError } from '../base/errors.ts';
 import { createFrameReader } from './frames.ts';
-import { type LogRange, type Platform, requireCapability } from './platform.ts';
+import { type HoldStream, type LogRange, type Platform, requireCapability } from './platform.ts';
 
 /** The time is in fractional ms, by the engine's clock. */
 export type TimedLine = { readonly at: number; readonly text: string };
@@ -11,7 +11,7 @@ type Consumer = {
   readonly signal: AbortSignal;
   onLine(line: TimedLine): void;
   /** Asked after each chunk, with its size. */
-  mayContinue(bytes: number): boolean;
+  mayContinue(bytes: number, hold: HoldStream | undefined): boolean;
 };
 
 const maxLineLength = 4_000;
@@ -40,7 +40,7 @@ export async function streamLogLines(
   range: LogRange,
   consumer: Consumer,
 ): Promise<void> {
-  const { stream, framed } = await requireCapability(platform, 'logs')(id, range, consumer.signal);
+  const { stream, framed, hold } = await requireCapability(platform, 'logs')(id, range, consumer.signal);
   const splitter = createLineSplitter(framed, (line) => {
     const timed = parseTimedLine(line);
     if (timed !== null) consumer.onLine(timed);
@@ -49,7 +49,7 @@ export async function streamLogLines(
   try {
     for await (const chunk of stream as AsyncIterable<Uint8Array>) {
       splitter.push(chunk);
-      if (!consumer.mayContinue(chunk.length)) return;
+      if (!consumer.mayContinue(chunk.length, hold)) return;
     }
   } catch (cause) {
     if (cause instanceof TypeError) throw cause; // a bug of ours, and not a broken stream

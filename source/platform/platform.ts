@@ -160,7 +160,11 @@ export type LogStream = {
   readonly framed: boolean;
   /** True if each part of a long line has its own timestamp (Podman) instead of repeating the first. */
   readonly timestampsEachPart: boolean;
+  readonly hold?: HoldStream;
 };
+
+/** Leaves what arrives in the kernel's buffer, where it wakes nobody, until the returned function is called. */
+export type HoldStream = () => () => void;
 
 export type ExecOptions = {
   /** Added to the container's environment. Pass secrets here, because any user can read a command line. */

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { containersCpuMs, cpuMeter, cpuMs, engineProcesses, memory } from './processes.ts';
+import { containersCpuMeter, countWakeUps, cpuMeter, engineProcesses, memory } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 /** A program to be measured in a terminal of 120×40. */
@@ -39,7 +39,7 @@ const presses = 100;
 
 /** Measures the CPU usage of the engine and the containers while nothing watches them. */
 export async function idleCpu(seconds: number): Promise<{ engine: number; containers: number }> {
-  return (await window(seconds, [])).percent;
+  return (await measureWindow(seconds, null)).percent;
 }
 
 /** Starts the program, lets it settle, measures it for `seconds`, then measures key latency. */
@@ -58,7 +58,7 @@ export async function measure(subject: BenchmarkSubject, seconds: number): Promi
     if (repeatedInput !== undefined) repeating = setInterval(() => terminal.press(repeatedInput), 20_000);
     await pause(settleMs); // exclude the startup cost
     const bytesBefore = terminal.bytes();
-    const { percent, seconds: measured } = await window(seconds, [terminal.pid]);
+    const { percent, seconds: measured } = await measureWindow(seconds, terminal.pid);
     const bytesPerSecond = (terminal.bytes() - bytesBefore) / measured;
     const latencies = subject.keys === null ? [] : await pressKeys(terminal, subject.keys);
     const used = memory(terminal.pid);
@@ -82,19 +82,32 @@ export async function measure(subject: BenchmarkSubject, seconds: number): Promi
   }
 }
 
-/** Measures the CPU usage of the given processes, the engine and the containers over a time window, in percent of one core. */
-async function window(seconds: number, pids: readonly number[]) {
-  const containersBefore = await containersCpuMs();
-  const begun = performance.now();
-  const own = cpuMeter(pids);
+/** `percent` is the CPU use in percent of one core. `wakeUps` is per second, and counts those of the main thread. */
+export type MeasuredWindow = {
+  readonly seconds: number;
+  readonly percent: Readonly<{ own: number; engine: number; containers: number }>;
+  readonly wakeUps: number;
+};
+
+/** Measures a program, if there is one, and the engine and the containers over a time window. */
+export async function measureWindow(seconds: number, pid: number | null): Promise<MeasuredWindow> {
+  const containers = await containersCpuMeter();
   const engine = cpuMeter(engineProcesses());
+  const own = cpuMeter(pid === null ? [] : [pid]);
+  const readWakeUps = (): number => {
+    const count = pid === null ? 0 : countWakeUps(pid);
+    if (count === null) throw new Error('the program exited during the measurement');
+    return count;
+  };
+  const [wakeUpsBefore, begun] = [readWakeUps(), performance.now()];
   await pause(seconds * 1_000);
-  const elapsed = performance.now() - begun;
-  if (pids.some((pid) => cpuMs(pid) === null)) throw new Error('the program exited during the measurement');
-  const toPercent = (ms: number) => (100 * ms) / elapsed;
-  const processes = { own: toPercent(own()), engine: toPercent(engine()) };
-  const containers = toPercent((await containersCpuMs()) - containersBefore);
-  return { seconds: elapsed / 1_000, percent: { ...processes, containers } };
+  const elapsed = (performance.now() - begun) / 1_000;
+  const toPercent = (ms: number): number => ms / elapsed / 10;
+  return {
+    seconds: elapsed,
+    wakeUps: (readWakeUps() - wakeUpsBefore) / elapsed,
+    percent: { own: toPercent(own()), containers: toPercent(containers()), engine: toPercent(engine()) },
+  };
 }
 
 /** Measures the latency from each key press to its output, at irregular times independent of the frame rate. */

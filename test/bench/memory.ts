@@ -3,8 +3,13 @@ import { parseArgs } from 'node:util';
 import { openTerminal } from '../helpers/pty.ts';
 import { memory } from './processes.ts';
 
-/** Keeps the screen in use, and prints its RSS every minute. The stack must be up. `npm run bench -- memory --minutes 60` */
-const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
+/**
+ * Keeps the screen in use, or leaves it `--unattended`, and prints its RSS every minute. The stack must be up.
+ * `npm run bench -- memory --minutes 60`
+ */
+const { values } = parseArgs({
+  options: { minutes: { type: 'string', default: '60' }, unattended: { type: 'boolean', default: false } },
+});
 const minutes = Number(values.minutes);
 if (!(minutes > 0)) {
   process.stderr.write('bench: --minutes must be greater than 0\n');
@@ -18,7 +23,7 @@ try {
   for (let minute = 1; minute <= minutes; minute++) {
     // Half of each minute shows the topology. The keys also keep the screen from slowing down.
     for (let half = 0; half < 2; half++) {
-      terminal.press('T');
+      if (!values.unattended) terminal.press('T');
       await pause(30_000);
     }
     const { residentBytes, peakBytes } = memory(terminal.pid);

@@ -1,16 +1,30 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync } from 'node:fs';
 import Docker from 'dockerode';
+import { openCgroupUsageReader } from '../../source/platform/docker/cgroup.ts';
 
 /** Kernel ticks per second, as /proc counts processor time; 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
 
-/** CPU time of a process and its exited children, in ms; null if the process is gone (proc(5), fields 14–17). */
-export function cpuMs(pid: number): number | null {
+/**
+ * Returns the CPU time in ms of each of a process's threads, and of its exited children. The scheduler counts the former
+ * in nanoseconds (Documentation/scheduler/sched-stats.rst); the latter are only in ticks (proc(5), fields 16 and 17).
+ */
+function readCpuTimes(pid: number): readonly (readonly [counter: string, ms: number])[] {
   const stat = read(`/proc/${pid}/stat`);
-  if (stat === null) return null;
+  if (stat === null) return [];
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const ticks = [11, 12, 13, 14].reduce((sum, index) => sum + Number(fields[index]), 0);
-  return (ticks * 1_000) / ticksPerSecond;
+  const childrenMs = ((Number(fields[13]) + Number(fields[14])) * 1_000) / ticksPerSecond;
+  const threads = globSync(`/proc/${pid}/task/*/schedstat`).flatMap((path) => {
+    const text = read(path);
+    return text === null ? [] : [[path, Number.parseInt(text, 10) / 1e6] as const];
+  });
+  return [...threads, [`children of ${pid}`, childrenMs]];
+}
+
+/** Returns how often a process's main thread has gone to sleep, and so has been woken; null if the process is gone. */
+export function countWakeUps(pid: number): number | null {
+  const status = read(`/proc/${pid}/task/${pid}/status`);
+  return status === null ? null : Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(status)?.[1]);
 }
 
 /** Returns a process's current RSS, peak RSS and proportional set size (PSS), in bytes. */
@@ -32,24 +46,33 @@ export function engineProcesses(): number[] {
     .filter((pid) => /^(dockerd|containerd|docker-proxy|podman|conmon)/.test(read(`/proc/${pid}/comm`) ?? ''));
 }
 
-/** Starts a meter. The returned function gives the CPU time in ms that the still running processes have used since. */
+/** Starts a meter. The returned function gives the CPU time in ms that the still running threads have used since. */
 export function cpuMeter(pids: readonly number[]): () => number {
-  const before = new Map(pids.map((pid) => [pid, cpuMs(pid)]));
-  return () =>
-    pids.reduce((sum, pid) => {
-      const [earlier, now] = [before.get(pid) ?? null, cpuMs(pid)];
-      return earlier === null || now === null ? sum : sum + now - earlier;
-    }, 0);
+  const before = new Map(pids.flatMap(readCpuTimes));
+  return () => pids.flatMap(readCpuTimes).reduce((sum, [counter, ms]) => sum + ms - (before.get(counter) ?? 0), 0);
 }
 
-/** The CPU time of all running containers, in ms. It includes exited processes, such as a probe's PostgreSQL backend. */
-export async function containersCpuMs(): Promise<number> {
+/**
+ * Like `cpuMeter`, for all running containers, and for one reading only. It reads their cgroups, which costs the engine
+ * nothing, and includes exited processes, such as a probe's PostgreSQL backend.
+ */
+export async function containersCpuMeter(): Promise<() => number> {
   const docker = new Docker();
   const running = await docker.listContainers();
-  const stats = await Promise.all(
-    running.map(({ Id }) => docker.getContainer(Id).stats({ stream: false, 'one-shot': true })),
-  );
-  return stats.reduce((sum, { cpu_stats }) => sum + cpu_stats.cpu_usage.total_usage / 1e6, 0);
+  const inspected = await Promise.all(running.map(({ Id }) => docker.getContainer(Id).inspect()));
+  const readers = inspected.map(({ Id, Name, State }) => {
+    const reader = openCgroupUsageReader(Id, State.Pid);
+    if (reader === null)
+      throw new Error(`cannot read the cgroup of ${Name}; run the benchmark on the engine's machine`);
+    return reader;
+  });
+  const readMs = (): number => readers.reduce((sum, reader) => sum + reader.read().cpuNs / 1e6, 0);
+  const before = readMs();
+  return () => {
+    const usedMs = readMs() - before;
+    for (const reader of readers) reader.close();
+    return usedMs;
+  };
 }
 
 function read(path: string): string | null {

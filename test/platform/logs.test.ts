@@ -1,4 +1,5 @@
 import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { buffer, text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
@@ -129,4 +130,31 @@ test('aborting the signal closes the stream on both sides', async () => {
   await Promise.all([ended.promise, closed.promise]);
   await turn();
   expect(stream.destroyed).toBe(true);
+});
+
+test('a held log delivers nothing until it is released, and then every line', async () => {
+  const opened = Promise.withResolvers<ServerResponse>();
+  const engine = await connected({
+    ...inspected(true),
+    '/containers/a/logs': (_: unknown, response: ServerResponse) => {
+      response.flushHeaders();
+      opened.resolve(response);
+    },
+  });
+  const { stream, hold } = await engine.logs('a', { follow: true }, never);
+  const response = await opened.promise;
+  let received = '';
+  stream.on('data', (chunk: Buffer) => {
+    received += chunk;
+  });
+  await turn();
+
+  const release = hold?.();
+  await new Promise((resolve) => response.write('one\n', resolve));
+  response.end('two\n');
+  await engine.ping();
+  expect(received).toBe('');
+  release?.();
+  await once(stream, 'end');
+  expect(received).toBe('one\ntwo\n');
 });

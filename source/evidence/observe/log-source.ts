@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { reportIfBug } from '../../base/internal-errors.ts';
 import { toPlainPostgresLine } from '../../base/log-formats/postgres-json.ts';
+import { shortenToTick } from '../../base/tick.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readLogLines, type TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -65,6 +66,8 @@ export class LogSource {
   #since = 0;
   #keptCharacters = 0;
   #isFollowing = false;
+  /** A container keeps its logging driver, so one that cannot be read is not asked again. */
+  #isUnreadable = false;
   /** The exit up to which the log has been read. NaN equals no value, so the first read always happens. */
   #readExitAt: number | null | undefined = Number.NaN;
 
@@ -121,8 +124,8 @@ export class LogSource {
     this.#isFollowing = true;
     this.#readExitAt = finishedAt;
     await firstRead;
-    while (isRunning()) {
-      if (this.failure !== null) await sleep(retryMs, undefined, { ref: false });
+    while (isRunning() && !this.#isUnreadable) {
+      if (this.failure !== null) await sleep(shortenToTick(retryMs), undefined, { ref: false });
       await this.#attempt((tail, signal) => (this.failure === null ? tail.follow(signal) : tail.read(signal)));
     }
     this.#isFollowing = false;
@@ -133,13 +136,16 @@ export class LogSource {
   }
 
   async #attempt(work: (tail: LogTail, signal: AbortSignal) => Promise<void>): Promise<void> {
+    if (this.#isUnreadable) return;
     try {
       this.#tail ??= await this.#openTail();
       if (!this.#stop.signal.aborted) await work(this.#tail, this.#stop.signal);
       this.failure = null;
     } catch (error) {
       reportIfBug('read a log', error);
-      this.failure = toProblem(error).message;
+      const { code, message } = toProblem(error);
+      this.failure = message;
+      this.#isUnreadable = code === 'rejected.logs-unreadable';
     }
   }
 

@@ -1,9 +1,9 @@
 /** Reads the new lines of one log at a bounded cost: a quiet log is followed, and a flooded one is sampled. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { shortenToTick } from '../../base/tick.ts';
 import { streamLogLines, type TimedLine } from '../../platform/log-lines.ts';
-import type { Platform } from '../../platform/platform.ts';
+import type { HoldStream, Platform } from '../../platform/platform.ts';
+import { createLogBatches } from './log-batches.ts';
 
 /** What one request may deliver in one period. A follower that exceeds it is replaced by one sample each period. */
 const budget = { lines: 500, bytes: 2 * 2 ** 20, periodMs: 2_000 };
@@ -11,8 +11,6 @@ const budget = { lines: 500, bytes: 2 * 2 ** 20, periodMs: 2_000 };
 export const maxKeptLines = 1_000;
 /** A crash loop slows the engine. */
 const readTimeoutMs = 3_000;
-/** The lines of one message arrive separately, and are passed on together. */
-const batchMs = 500;
 
 /** `isCutOff` means that these are the first lines read, and that the log has earlier ones. */
 export type OnLines = (lines: readonly TimedLine[], isCutOff: boolean) => void;
@@ -63,21 +61,18 @@ export class LogTail {
   async #followWithinBudget(signal: AbortSignal): Promise<void> {
     const lines: TimedLine[] = [];
     let period = { start: performance.now(), lines: 0, bytes: 0 };
-    let timer: NodeJS.Timeout | undefined;
-    const flush = (): void => {
-      clearTimeout(timer);
-      timer = undefined;
+    const batches = createLogBatches(() => {
       period.lines += lines.length;
       this.#onLines(lines.splice(0), false);
-    };
+    });
 
-    await this.#stream({ tail: budget.lines, follow: true }, signal, lines, (bytes) => {
-      timer ??= setTimeout(flush, shortenToTick(batchMs)).unref();
+    await this.#stream({ tail: budget.lines, follow: true }, signal, lines, (bytes, hold) => {
+      batches.noteChunk(bytes, hold);
       const now = performance.now();
       if (now - period.start > budget.periodMs) period = { start: now, lines: 0, bytes: 0 };
       period.bytes += bytes;
       return period.lines + lines.length <= budget.lines && period.bytes <= budget.bytes;
-    }).finally(flush);
+    }).finally(batches.end);
   }
 
   /** Appends the new lines to `lines`, for as long as `mayContinue` says so after each chunk. */
@@ -85,7 +80,7 @@ export class LogTail {
     range: { readonly tail: number; readonly follow?: boolean },
     signal: AbortSignal,
     lines: TimedLine[],
-    mayContinue: (bytes: number) => boolean,
+    mayContinue: (bytes: number, hold: HoldStream | undefined) => boolean,
   ): Promise<void> {
     const after = this.#cursor;
     const since = `${Math.floor(after / 1_000)}.0`;

@@ -19,7 +19,28 @@ export async function openContainerLog(
   const call = { operation: 'read logs', path, query, timeoutMs };
   const stream = (await getStream(docker, call, signal).catch(rethrowLogError)) as IncomingMessage;
   // Framing is inferred from the TTY: the content type shows it only if both sides use API 1.42 or newer.
-  return { stream, framed: !tty, timestampsEachPart: stream.headers['libpod-api-version'] !== undefined };
+  const timestampsEachPart = stream.headers['libpod-api-version'] !== undefined;
+  return { stream, framed: !tty, timestampsEachPart, hold: () => holdResponse(stream) };
+}
+
+type SocketHandle = { reading?: boolean; readStop(): void };
+
+/**
+ * A paused socket goes on reading until its own buffer is full. So this stops its handle, as `pause` does for a socket
+ * with `onread`, and `_read` starts it again (Node.js 26, lib/net.js).
+ */
+function holdResponse(response: IncomingMessage): () => void {
+  // The connection of a complete response may already serve another request.
+  if (response.complete || response.destroyed) return () => {};
+  const { socket } = response;
+  const { _handle: handle } = socket as { _handle?: SocketHandle | null };
+  if (!handle?.reading) return () => {};
+
+  handle.reading = false;
+  handle.readStop();
+  return () => {
+    if (!socket.destroyed) socket._read(0);
+  };
 }
 
 function rethrowLogError(error: StackError): never {
