@@ -152,7 +152,7 @@ test('a held log delivers nothing until it is released, and then every line', as
   const release = hold?.();
   await new Promise((resolve) => response.write('one\n', resolve));
   response.end('two\n');
-  await engine.ping();
+  await engine.inspect('a'); // the lines were sent before this answer
   expect(received).toBe('');
   release?.();
   await once(stream, 'end');
