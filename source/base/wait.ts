@@ -1,14 +1,10 @@
 /** Timers, timeouts and polling. Use these instead of a loop with its own deadline. */
-
 import { StackError } from './errors.ts';
-import { shortenToTick, tickMs } from './tick.ts';
 
-const stepMs = 100;
-/** Until this much is left, a countdown goes by the shared tick, so that a long one does not wake the process. */
-const finalStepsMs = 2_000;
+const tickMs = 100;
 
 /**
- * Calls `done` after `ms` and returns a cancel function. It counts steps instead of elapsed time, so the countdown
+ * Calls `done` after `ms` and returns a cancel function. It counts short ticks instead of elapsed time, so the countdown
  * slows down while the process is starved of CPU, and responses that are waiting to be read do not time out.
  */
 export function startCountdown(ms: number, done: () => void): () => void {
@@ -16,9 +12,9 @@ export function startCountdown(ms: number, done: () => void): () => void {
   let timer: NodeJS.Timeout;
 
   const next = () => {
-    const delayMs = remainingMs >= finalStepsMs + tickMs ? shortenToTick(tickMs) : Math.min(remainingMs, stepMs);
-    remainingMs -= delayMs;
-    timer = setTimeout(remainingMs > 0 ? next : done, delayMs);
+    const tick = Math.min(remainingMs, tickMs);
+    remainingMs -= tick;
+    timer = setTimeout(remainingMs > 0 ? next : done, tick);
   };
 
   next();

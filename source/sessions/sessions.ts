@@ -35,8 +35,7 @@ type SessionsDependencies = {
   /** Returns the latest report, or null if there is none yet. */
   readonly report: () => Report | null;
 };
-/** A view in the background is polled half as often. */
-type WatchConditions = Readonly<Record<'isPaused' | 'isInBackground', () => boolean>>;
+type WatchConditions = { readonly isPaused: () => boolean; readonly slowdown: () => number };
 /** One source of session data per member, keyed by the JSON of its address and login, so that a change reopens it. */
 type OpenSources = Map<string, { readonly access: MemberAccess; readonly source: SessionSource }>;
 
@@ -96,7 +95,7 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
     // A paused view still needs its first result.
     const isWanted = (): boolean => !signal.aborted && (!when.isPaused() || latest.get() === null);
     while (!signal.aborted) {
-      const nextPoll = pause(view === 'statements' ? sampleIntervalMs : pollIntervalMs, signal);
+      const nextPoll = pause(when.slowdown() * (view === 'statements' ? sampleIntervalMs : pollIntervalMs), signal);
       if (isWanted()) {
         // After a failure, the previous rows stay, together with the error.
         const state = await poll().catch((error: unknown) => {
@@ -106,7 +105,6 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
         if (isWanted()) latest.publish(state);
       }
       await nextPoll;
-      if (when.isInBackground()) await pause(sampleIntervalMs, signal);
     }
     close();
   }
@@ -138,10 +136,10 @@ export function createSessionMonitor({ discover, report }: SessionsDependencies)
   }
 
   return {
-    watch(view = 'sessions', isPaused = () => false, isInBackground = () => false) {
+    watch(view = 'sessions', isPaused = () => false, slowdown = () => 1) {
       const stopping = new AbortController();
       latest.publish(null);
-      const poll = () => watch(view, { isPaused, isInBackground }, stopping.signal);
+      const poll = () => watch(view, { isPaused, slowdown }, stopping.signal);
       void restartOnError('poll the sessions', poll, stopping.signal);
       return () => stopping.abort();
     },

@@ -23,7 +23,7 @@ const screen = {
   keys: null,
   quit: 'q',
 };
-/** The screen polls everything at full speed for its first 15 s, which is not a recurring cost. */
+/** The screen polls everything at full speed for up to 15 s, which is not a recurring cost. */
 const inUse = { ...screen, repeatedInput: focusIn, prepare: () => pause(15_000) };
 const subjects: readonly BenchmarkSubject[] = [
   {

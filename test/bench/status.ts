@@ -38,7 +38,7 @@ if (against === undefined || !(rounds > 0 && seconds > 0) || !sizes.every(isPoss
   process.exit(64);
 }
 
-/** The screen polls everything at full speed for its first 15 s, which is not a recurring cost. */
+/** The screen polls everything at full speed for up to 15 s, which is not a recurring cost. */
 const startupMs = 15_000;
 const focusIn = '\x1b[I';
 const status: Command = [process.execPath, cli, 'status', ...projectArgs];

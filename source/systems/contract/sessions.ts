@@ -152,10 +152,10 @@ export type SessionsState = {
 
 export type SessionMonitor = {
   /**
-   * Polls all members for the view's data once a second, except while `isPaused`. While `isInBackground`, it polls less
-   * often. Returns a function that stops polling.
+   * Polls all members for the view's data once a second, except while `isPaused`. `slowdown` multiplies that
+   * interval. Returns a function that stops polling.
    */
-  watch(view?: SessionView, isPaused?: () => boolean, isInBackground?: () => boolean): () => void;
+  watch(view?: SessionView, isPaused?: () => boolean, slowdown?: () => number): () => void;
   fullQuery(row: QueryRow): Promise<string>;
   explain(row: QueryRow): Promise<string>;
   /** `get` returns null until a member has answered. */

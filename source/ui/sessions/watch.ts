@@ -15,8 +15,12 @@ const slowMs = 100;
 export function createSessionWatch({ dependencies: { sessions }, monitor, state }: FeatureContext) {
   let polledView: SessionView | undefined;
   let stopPolling: (() => void) | undefined;
-  // While the user looks at the containers, the statements are polled less often.
-  const isInBackground = (): boolean => state().pane === 'containers' && state().layers.length === 0;
+
+  /** The statements are polled less often while the user looks at the containers, and still less while nobody does. */
+  function chooseSlowdown(): number {
+    if (state().pane !== 'containers' || state().layers.length > 0) return 1;
+    return monitor.store.get()?.isIdle ? 4 : 2;
+  }
 
   function update(needsStatements: boolean): void {
     const shown = findOpenView(state()) ?? (needsStatements && state().past === null ? 'statements' : undefined);
@@ -24,7 +28,7 @@ export function createSessionWatch({ dependencies: { sessions }, monitor, state 
     if (wanted === polledView) return;
     stopPolling?.();
     polledView = wanted;
-    stopPolling = wanted && sessions?.watch(wanted, () => state().isPaused, isInBackground);
+    stopPolling = wanted && sessions?.watch(wanted, () => state().isPaused, chooseSlowdown);
   }
   return {
     afterFrame: update,
