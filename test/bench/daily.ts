@@ -10,7 +10,7 @@ import { createProject, server } from '../changes/compose/own-project.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
 import { createOwnCache } from './own-cache.ts';
-import { cpuMs } from './processes.ts';
+import { cpuMeter } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 /** The words of a command are separated by spaces. `goal` limits the ratio to Compose's time. */
@@ -71,11 +71,11 @@ async function timeInTurns(subjects: readonly Subject[], cwd: string, prepare: S
   for (let round = 0; round <= rounds; round++) {
     for (const { subject, wall, cpu } of round % 2 === 0 ? samples : samples.toReversed()) {
       if (prepare !== null) await run(prepare);
-      const cpuBefore = cpuMs(process.pid) ?? 0;
+      const readCpuMs = cpuMeter([process.pid]);
       const { durationMs } = await run(subject);
       if (round === 0) continue;
       wall.push(durationMs);
-      cpu.push((cpuMs(process.pid) ?? 0) - cpuBefore);
+      cpu.push(Math.round(readCpuMs()));
     }
   }
   return samples.map(({ wall, cpu }) => ({ wallMs: quantile(wall, 0.5) ?? 0, cpuMs: quantile(cpu, 0.5) ?? 0 }));

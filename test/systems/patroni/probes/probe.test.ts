@@ -172,6 +172,23 @@ test.each([
   expect(requests.filter((path) => path === '/history')).toHaveLength(count);
 });
 
+test('an unattended screen reads the settings once a minute, and at once when the user is back', async () => {
+  const { server, requests } = await serve(routeTo(read('healthy-leader')));
+  const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 5_000);
+  onTestFinished(() => probe.close());
+  await probe.query();
+
+  const start = performance.now();
+  const clock = vi.spyOn(performance, 'now');
+  onTestFinished(() => clock.mockRestore());
+  async function countAfter(seconds: number, isIdle: boolean): Promise<number> {
+    clock.mockReturnValue(start + seconds * 1_000);
+    await probe.query({ isIdle });
+    return requests.filter((path) => path === '/config').length;
+  }
+  expect([await countAfter(55, true), await countAfter(61, true), await countAfter(72, false)]).toEqual([1, 2, 3]);
+});
+
 test('requests missing settings on every poll until the cluster has them, then stops', async () => {
   const answers = read('healthy-leader');
   const set = { status: 200, body: { ttl: 20, synchronous_mode: true } } as unknown as RecordedResponse;
