@@ -23,5 +23,6 @@ export function shortenToTick(ms: number): number {
   const stepMs = Math.min(ms, tickMs);
   if (stepMs <= slackMs) return ms;
   const sinceOrigin = performance.now() - origin;
-  return Math.round(Math.floor((sinceOrigin + ms + slackMs) / stepMs) * stepMs - sinceOrigin);
+  const tickAt = Math.floor((sinceOrigin + ms + slackMs) / stepMs) * stepMs;
+  return Math.min(ms, Math.round(tickAt - sinceOrigin));
 }

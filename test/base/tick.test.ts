@@ -13,7 +13,7 @@ test.each([
   { sincePollMs: 700, ms: 5_000, expected: 4_800 },
   { sincePollMs: 700, ms: 500, expected: 300 },
   { sincePollMs: 503, ms: 1_000, expected: 997 },
-  { sincePollMs: 499, ms: 1_000, expected: 1_001 },
+  { sincePollMs: 499, ms: 1_000, expected: 1_000 },
   { sincePollMs: 700, ms: 20, expected: 20 },
 ])('$sincePollMs ms after a poll, a delay of $ms ms becomes $expected ms', ({ sincePollMs, ms, expected }) => {
   vi.advanceTimersByTime(sincePollMs);

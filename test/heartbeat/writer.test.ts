@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { placeTicksBetweenPolls } from '../../source/base/tick.ts';
 import { type HeartbeatNotice, type HeartbeatWriter, startHeartbeatWriter } from '../../source/heartbeat/writer.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { HeartbeatConnection, HeartbeatOutcome } from '../../source/systems/contract/heartbeat.ts';
@@ -69,6 +70,7 @@ const advance = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms
 
 beforeEach(async () => {
   vi.useFakeTimers({ now: 1_700_000_000_000 });
+  placeTicksBetweenPolls(performance.now() - 500);
   servers = { a: server(true), b: server(false) };
   closeListeners = { a: [], b: [] };
   notices = [];

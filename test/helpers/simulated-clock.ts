@@ -1,8 +1,10 @@
 /** Puts every kind of timer that paws-top uses on a simulated clock. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { vi } from 'vitest';
+import { placeTicksBetweenPolls } from '../../source/base/tick.ts';
 import { pause } from '../../source/base/wait.ts';
 
 /** Work that takes longer than this is assumed never to end. */
@@ -17,6 +19,7 @@ function installFakeTimers(now: number): void {
     now,
     toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'],
   });
+  placeTicksBetweenPolls(performance.now());
   for (const name of ['setTimeout', 'setInterval'] as const) {
     const selective = new Proxy(globalThis[name], {
       apply: (fake, _, args) => Reflect.apply(simulation.getStore() ? fake : real[name], undefined, args),
