@@ -1,5 +1,7 @@
-import { beforeAll, expect, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { LogTail } from '../../../source/evidence/observe/log-tail.ts';
 import { maxLogLineBytes } from '../../../source/logs/assemble.ts';
+import { connectEngines } from '../../../source/platform/docker/connect.ts';
 import { eventually } from '../../helpers/stack.ts';
 import {
   countingScript,
@@ -118,6 +120,21 @@ test('no line is lost or duplicated between history and live output at 5 000 lin
     await eventually(() => expect(texts()).toHaveLength(10_000), timeoutMs);
     expect(findSequenceGaps(texts())).toEqual([]);
   }
+});
+
+test("no line is lost while the overview's reader holds a log between its batches", async () => {
+  const { id } = await startScriptContainer('held', countingScript(20, 4));
+  const engine = await connectEngines({ env: process.env });
+  const stopping = new AbortController();
+  onTestFinished(() => {
+    stopping.abort();
+    engine.close();
+  });
+  const texts: string[] = [];
+  const tail = new LogTail(engine, id, 0, (lines) => texts.push(...lines.map(({ text }) => text)));
+  tail.follow(stopping.signal).catch(() => {}); // the abort ends its stream
+  await eventually(() => expect(texts).toHaveLength(80), timeoutMs);
+  expect(findSequenceGaps(texts)).toEqual([]);
 });
 
 test('no line is lost when the engine connection drops or the service is temporarily deselected', async () => {
