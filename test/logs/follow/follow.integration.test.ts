@@ -124,7 +124,7 @@ test('no line is lost or duplicated between history and live output at 5 000 lin
 
 test("no line is lost while the overview's reader holds a log between its batches", async () => {
   const { id } = await startScriptContainer('held', countingScript(20, 4));
-  const engine = await connectEngines({ env: process.env });
+  const engine = await connectEngines({ host: null, env: process.env });
   const stopping = new AbortController();
   onTestFinished(() => {
     stopping.abort();
