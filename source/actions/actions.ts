@@ -103,7 +103,9 @@ export function createActionController(options: ActionControllerOptions): Action
   async function perform(action: Action, startOptions: StartOptions, signal: AbortSignal): Promise<void> {
     const { targets, preview, choice } = startOptions;
     const subject = targets.length === 1 ? (targets[0]?.member ?? targets[0]?.name ?? null) : null;
-    const title = `${action.label.toLowerCase()} ${formatTargetNames(targets)}`.trim();
+    const names = formatTargetNames(targets);
+    const isWholeStack = targets.every(({ container }) => container == null) && names === options.currentStack?.();
+    const title = `${action.label.toLowerCase()} ${isWholeStack ? '' : names}`.trim();
 
     const log = (text: string): void => {
       updateProgress({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }], output: [] });

@@ -1,17 +1,20 @@
-const bars = [...'▁▂▃▄▅▆▇█'];
+import { type TextSpan, span as toSpan } from './spans.ts';
+
+/** The bars end well below the top of their row, so that those of adjacent rows never touch. */
+const bars = [...'▁▂▃▄▅'];
 
 /**
- * Draws the newest `span` points as bars, oldest on the left, with blanks for missing samples. Points are averaged if
+ * Draws the newest `span` points as faint bars, oldest on the left, with blanks for missing samples. Points are averaged if
  * there are more points than columns. The top of the scale is the highest value shown or `floor`, whichever is greater,
- * so that noise near zero is not exaggerated.
+ * so that a server which answers only its monitors and its peers is shown as idle.
  */
-export function sparkline(points: readonly (number | null)[], span: number, columns: number, floor: number): string {
+export function sparkline(points: readonly (number | null)[], span: number, columns: number, floor: number): TextSpan {
   const key = `${span} ${columns} ${floor}`;
   const linesByOptions = sparklineCache.get(points) ?? new Map<string, string>();
   sparklineCache.set(points, linesByOptions);
   const line = linesByOptions.get(key) ?? draw(points, span, columns, floor);
   linesByOptions.set(key, line);
-  return line;
+  return toSpan(line, 'faint');
 }
 
 /** Render cache. The points array is replaced whenever a point is added, so entries never go stale. */

@@ -53,6 +53,10 @@ export const nextSortOrder = ({ column, descending }: SortableColumn, before: So
 export type TableSection = {
   readonly keys: readonly string[];
   readonly hasHeader: boolean;
+  /** The keys of the rows that have failed. */
+  readonly failingKeys?: readonly string[];
+  /** A last line that cannot be selected. It is drawn only if all rows fit above it. */
+  readonly note?: ((columns: number) => Spans) | undefined;
   /** Names a table that follows another, on the line between them. */
   readonly caption?: Spans;
   readonly sortable: readonly SortableColumn[];
@@ -68,6 +72,7 @@ export type TableSectionOptions<Row> = {
   readonly problemMessages?: (row: Row) => readonly TextSpan[] | null;
   /** Whether to dim a row because its metrics may be stale. */
   readonly dim?: (row: Row) => boolean;
+  readonly isFailing?: (row: Row) => boolean;
   readonly sort?: SortOrder | undefined;
 };
 
@@ -85,6 +90,7 @@ export function createTableSection<Row>(options: TableSectionOptions<Row>): Tabl
 
   return {
     keys: rows.map(key),
+    failingKeys: rows.filter(options.isFailing ?? (() => false)).map(key),
     hasHeader: true,
     sortable: columns
       .filter((column) => column.sort !== undefined)

@@ -40,7 +40,7 @@ export function assignServiceColours(
  * Semantic styles rather than colours. Normal text is unstyled, so that problems stand out on dark and light
  * backgrounds. Yellow is unreadable on white, so a warning's text is `strong` and only its symbol is coloured.
  */
-export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'inverse' | ServiceColour;
+export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'inverse' | 'key' | ServiceColour;
 
 /** The terminal's display capabilities. All styling decisions are made here. */
 export type Theme = {
@@ -67,6 +67,7 @@ const styleCodes: Record<Style, StyleCodes> = {
   warning: { on: '1', off: '22', color: '33' },
   bad: { on: '1', off: '22', color: '31' },
   inverse: { on: '7', off: '27' },
+  key: { on: '1', off: '22', color: '36' },
   ...hueStyleCodes(),
 };
 

@@ -26,7 +26,7 @@ import { Footer } from './frame/Footer.tsx';
 import { Header, listReasonLines, listStartLines, listVerdictReasons, selectHeaderStatus } from './frame/Header.tsx';
 import type { LazyUiParts, ScreenModel } from './frame/screen.ts';
 import { splitLayers, topologyPane } from './layers.ts';
-import { frameStyleFor, isTooSmall, minTerminalSize } from './overview/layout.ts';
+import { frameStyleFor, isTooSmall, minTerminalSize, type PaneSlot } from './overview/layout.ts';
 import { PaneGrid } from './overview/PaneGrid.tsx';
 import { panesInStack } from './overview/panes.ts';
 import { TablePane } from './overview/TablePane.tsx';
@@ -67,14 +67,15 @@ function Body({ model }: ModelProps) {
 
 function MainLayout({ model }: ModelProps) {
   const { columns, rows, view, layerViews } = model;
-  const notices = listStatusLines(model);
-  const headerAndFooterLines = 2;
-  const body: AreaSize = { columns, lines: rows - headerAndFooterLines - notices.length };
   const { page, dialog, pageState } = splitLayers(model.state);
   const pageModel = { ...model, state: pageState };
   // Pages and dialogs are loaded on first use. Until then, the overview is shown in their place.
   const showsPage = layerViews !== null && (page !== undefined || pageState.pane === topologyPane);
-  const overview = useOverview(pageModel, body, !showsPage);
+  const { above, below } = placeStatusLines(model, showsPage);
+  const headerAndFooterLines = 2;
+  const panes: AreaSize = { columns, lines: rows - headerAndFooterLines - above.length };
+  const body: AreaSize = { columns, lines: panes.lines - below.length };
+  const overview = useOverview(pageModel, panes, !showsPage);
   // The footer's hints depend on the selected row, which is a row of the overview or a node of the topology.
   const rowKeys = page ? [] : (overview?.keyLayout.keys ?? layerViews?.listNodeKeys(view) ?? []);
 
@@ -86,7 +87,7 @@ function MainLayout({ model }: ModelProps) {
 
   return (
     <>
-      <StatusLines lines={notices} />
+      <StatusLines lines={above} />
       <Area {...body}>
         <Box ref={dialog ? null : mouseRoot} flexDirection="column" flexBasis={0} flexGrow={1} overflowY="hidden">
           {overview && <Overview {...overview} LogPane={model.LogPane} />}
@@ -104,6 +105,7 @@ function MainLayout({ model }: ModelProps) {
           </Box>
         )}
       </Area>
+      <StatusLines lines={below} />
       <Boundary task="draw the footer" fallback={<UndrawnLine subject="the list of keys" />}>
         <Footer view={view} state={model.state} actions={model.actions} start={model.start ?? null} rowKeys={rowKeys} />
       </Boundary>
@@ -111,42 +113,35 @@ function MainLayout({ model }: ModelProps) {
   );
 }
 
-/** Lists the lines below the header: internal errors, notices, and the verdict's reasons or the step of a start. */
-function listStatusLines(model: ScreenModel): readonly Spans[] {
-  const { columns, rows, view, now, start, internalErrors = [] } = model;
-  const maxReasons = rows >= 50 ? 3 : 1;
-  // An error that is shown as a reason for the verdict needs no notice.
-  const reasons =
-    view === null || internalErrors.length === 0 ? [] : listVerdictReasons(view, now).slice(0, maxReasons);
-  const errors = internalErrors.filter((error) => !reasons.some(({ text }) => text === error));
-  const listVerdictLines = () => (start ? listStartLines(start) : listReasonLines(view, columns, maxReasons, now));
-  return [
+/**
+ * Places the internal errors, the notices, and the verdict's first reason or the step of a start. A page has them all
+ * below the header. The overview keeps exactly one line there, so that they never move its panes. What does not fit
+ * that line covers the panes' last rows, above the footer.
+ */
+function placeStatusLines(model: ScreenModel, showsPage: boolean): Record<'above' | 'below', readonly Spans[]> {
+  const { columns, view, now, start, internalErrors = [] } = model;
+  // An error that is shown as the reason for the verdict needs no notice.
+  const [reason] = view === null || internalErrors.length === 0 ? [] : listVerdictReasons(view, now);
+  const errors = internalErrors.filter((error) => error !== reason?.text);
+  const notices = [
     ...listErrorNotices(errors, columns),
     ...(containError('draw the notices', () => listNotices(model)) ?? []),
-    ...(containError("draw the verdict's reasons", listVerdictLines) ?? []),
   ];
+  const listVerdictLines = () => (start ? listStartLines(start) : listReasonLines(view, columns, 1, now));
+  const verdictLines = containError("draw the verdict's reasons", listVerdictLines) ?? [];
+
+  const all = [...notices, ...verdictLines];
+  if (showsPage || all.length === 1) return { above: all, below: [] };
+  return { above: [verdictLines[0] ?? []], below: [...notices, ...verdictLines.slice(1)] };
 }
 
-/** Draws the panes that the stack has and that got room. `rest` holds those of the proxies and plain PostgreSQL. */
 function Overview({ bands, panes, log, keyLayout, LogPane }: OverviewProps & Pick<LazyUiParts, 'LogPane'>) {
-  const { containers, etcd, patroni, redis: redisAndSentinel, errors, statements, clients, timeline, ...rest } = panes;
   useKeyLayout(keyLayout);
-  return (
-    <PaneGrid bands={bands}>
-      {containers && <TablePane {...containers} />}
-      {etcd && <TablePane {...etcd} />}
-      {patroni && <TablePane {...patroni} />}
-      {redisAndSentinel && <TablePane {...redisAndSentinel} />}
-      {Object.values(rest).map((pane) => (
-        <TablePane key={pane.id} {...pane} />
-      ))}
-      {LogPane && <LogPane id="log" {...log} />}
-      {errors && <TablePane {...errors} />}
-      {statements && <TablePane {...statements} />}
-      {clients && <TablePane {...clients} />}
-      {timeline && <TablePane {...timeline} />}
-    </PaneGrid>
-  );
+  const draw = (slot: PaneSlot) => {
+    const table = panes.get(slot);
+    return table === undefined ? LogPane && <LogPane {...log} /> : <TablePane {...table} />;
+  };
+  return <PaneGrid bands={bands} draw={draw} />;
 }
 
 function TooSmallNotice({ model }: ModelProps) {

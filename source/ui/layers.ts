@@ -117,6 +117,8 @@ export type UiState = ReturnType<typeof featureAvailability> & {
   readonly sorts: Readonly<Partial<Record<PaneId | SessionView, SortOrder>>>;
   /** Whether the user is typing a filter. The value `replace` means that the next key replaces the existing text. */
   readonly typing: boolean | 'replace';
+  /** The panes in which the user has placed the selection. In the others, it goes to a row that fails. */
+  readonly placedIn: Readonly<Partial<Record<PaneId, true>>>;
   /** The user has chosen a row, so the overview shows the log of its service. */
   readonly hasChosenRow: boolean;
   readonly showStopped: boolean;
@@ -154,6 +156,7 @@ export const initialUiState: UiState = {
   filters: {},
   sorts: {},
   typing: false,
+  placedIn: {},
   hasChosenRow: false,
   showStopped: false,
   isPaused: false,
@@ -176,9 +179,9 @@ export type MouseTarget =
 
 /** What the components show, as far as key handling depends on it. They report it with `useKeyLayout`. */
 export type ScreenLayout = {
-  /** The panes of the overview's current page. */
+  /** The panes of the overview, in their order. */
   readonly panes: readonly PaneId[];
-  /** A large stack has the activity panes on a page of their own. These are the panes of the page that is not shown. */
+  /** The panes that are left out of the overview until their key is pressed. */
   readonly otherPanes?: readonly PaneId[];
   /** Whether the clients or the statements are visible, and must therefore be polled. */
   readonly showsActivity?: boolean;
@@ -188,6 +191,8 @@ export type ScreenLayout = {
   readonly isUndrawn?: boolean;
   /** Row keys of the focused pane, in display order. */
   readonly keys: readonly string[];
+  /** Those of the `keys` whose rows have failed. */
+  readonly failingKeys?: readonly string[];
   /** The number of lines in the top layer or, if it is a menu, the number of choices. */
   readonly lines: number;
   /** Number of lines visible at once. */
@@ -251,13 +256,17 @@ export const ensureFocusedPaneExists = (state: UiState, panes: ScreenLayout['pan
   panes.includes(state.pane) || state.pane === topologyPane ? state : { ...state, pane: panes[0] ?? 'containers' };
 
 /**
- * Stores the key and index of the selected row, so that it stays selected when rows are inserted above it. The timeline
- * is exempt: it follows the newest event until the user moves. Returns the same state if nothing changed.
+ * Stores the key and index of the selected row, so that it stays selected when rows are inserted above it. A selection
+ * that the user has not placed goes to a failing row first. The timeline is exempt: it follows the newest event until
+ * the user moves. Returns the same state if nothing changed.
  */
-export function pinRowSelection(state: UiState, keys: readonly string[]): UiState {
+export function pinRowSelection(state: UiState, keys: readonly string[], failingKeys: readonly string[] = []): UiState {
   const { pane, selected, selectedIndexes } = state;
-  const key = selectedRowKey(state, keys);
-  if (key === undefined || pane === 'timeline' || state.layers.length > 0) return state;
+  const shown = selectedRowKey(state, keys);
+  if (shown === undefined || pane === 'timeline' || state.layers.length > 0) return state;
+
+  const isPlaced = state.placedIn[pane] === true || Boolean(state.marks[pane]?.length);
+  const key = isPlaced || failingKeys.includes(shown) ? shown : (failingKeys[0] ?? shown);
   const index = keys.indexOf(key);
   if (selected[pane] === key && selectedIndexes[pane] === index) return state;
   return { ...state, selected: { ...selected, [pane]: key }, selectedIndexes: { ...selectedIndexes, [pane]: index } };
@@ -319,7 +328,8 @@ export const clampIndex = (value: number, last: number): number => Math.max(0, M
 export function chooseRow(state: UiState, key: string, { logContainer }: ScreenLayout): UiState {
   const hasLogPane = logContainer !== undefined;
   const hasChosenRow = state.hasChosenRow || hasLogPane;
-  return { ...state, hasChosenRow, selected: { ...state.selected, [state.pane]: key } };
+  const placedIn = { ...state.placedIn, [state.pane]: true as const };
+  return { ...state, hasChosenRow, placedIn, selected: { ...state.selected, [state.pane]: key } };
 }
 
 /** Moves the selection in the focused pane by `by` rows; a negative value moves up. */

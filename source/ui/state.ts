@@ -125,7 +125,8 @@ function editText(before: UiState, change: (text: string) => string): UiState {
   if (layer === undefined) {
     // If the filter hides the selected row, select the first match.
     const selectedIndexes = { ...state.selectedIndexes, [state.pane]: 0 };
-    return { ...state, selectedIndexes, filters: { ...state.filters, [state.pane]: filter } };
+    const placedIn = { ...state.placedIn, [state.pane]: true as const };
+    return { ...state, selectedIndexes, placedIn, filters: { ...state.filters, [state.pane]: filter } };
   }
   if (isSearchableMenu(layer)) {
     // A list's search begins with `/`, so users type it in a menu too.
@@ -173,9 +174,7 @@ function goBack(state: UiState, layout: ScreenLayout): UiState {
   if (topLayer !== undefined) return closeTopLayer(state);
   if (markedRowKeys(state).length > 0) return clearRowMarks(state);
   if (state.zoomed) return { ...state, zoomed: false };
-  if (state.pane === topologyPane) return focus(state, layout.panes[0], layout);
-  // A large stack has its activity panes on a page of their own. `otherPanes` are then those of the main page.
-  if (isActivityPane(state.pane)) return focus(state, layout.otherPanes?.[0] ?? layout.panes[0], layout);
+  if (state.pane === topologyPane || isActivityPane(state.pane)) return focus(state, layout.panes[0], layout);
   return { ...state, hasChosenRow: false };
 }
 

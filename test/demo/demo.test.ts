@@ -65,7 +65,7 @@ test('the walk-through is under 1 MB, has its chapters in sequence, shows every 
   const shown = await shownIn(recording);
   for (const screen of [
     /1 Containers ── 13 running/,
-    /5 Timeline/,
+    /\w Timeline/,
     /╭redis\d ── Redis/,
     /History ── /,
     /╭Logs ── redis\d/,

@@ -6,7 +6,7 @@ import type { Stage } from './stage.ts';
 const attachTimeoutMs = 180_000;
 
 export async function traceDownload({ cue, press, waitFor }: Stage, gitea: GiteaStack): Promise<void> {
-  await waitFor(/Clients ── 1 connected/, 60_000);
+  await waitFor(/Clients ─+ 1 connected/, 60_000);
   cue('cut');
   cue('say Another project: an unmodified Gitea. One key attaches to it');
   cue('hold 1500');

@@ -21,7 +21,7 @@ export const chapters = [
 export async function walkThrough(stage: Stage, injectFault: () => Promise<void>): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
   const chapter = (name: (typeof chapters)[number]) => cue(`chapter ${name}`);
-  const overview = (shown: string) => !/ PAST /.test(shown) && / OK .*╭1 Containers.*5 Timeline.* q quit/s.test(shown);
+  const overview = (shown: string) => !/ PAST /.test(shown) && / OK .*╭1 Containers.*v Timeline.* q quit/s.test(shown);
   // Wait for Esc to take effect: a key sent right after it would be read as Alt plus that key.
   const back = async () => {
     if (!overview(screen())) await press('Esc', overview);

@@ -155,11 +155,11 @@ describe('tables', () => {
 });
 
 test('a sparkline downsamples, leaves gaps for missing values and stays flat for small ones', () => {
-  expect(sparkline([0, 5, 10], 3, 3, 10)).toBe('▁▅█');
-  expect(sparkline([0, 1, 0.5], 3, 3, 10)).toBe('▁▁▁');
-  expect(sparkline([10, null, 10], 3, 3, 10)).toBe('█ █');
-  expect(sparkline([0, 0, 10, 10], 4, 2, 10)).toBe('▁█');
-  expect(sparkline([10], 60, 10, 10)).toBe('         █');
+  expect(sparkline([0, 5, 10], 3, 3, 10).text).toBe('▁▃▅');
+  expect(sparkline([0, 1, 0.5], 3, 3, 10).text).toBe('▁▁▁');
+  expect(sparkline([10, null, 10], 3, 3, 10).text).toBe('▅ ▅');
+  expect(sparkline([0, 0, 10, 10], 4, 2, 10).text).toBe('▁▅');
+  expect(sparkline([10], 60, 10, 10).text).toBe('         ▅');
 });
 
 describe('filters', () => {

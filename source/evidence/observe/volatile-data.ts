@@ -1,5 +1,5 @@
 /** Asks the guard what Compose's own `down` would lose. `paws-top down` refuses that, but Compose does not. */
-import { sanitizeLine } from '../../base/format.ts';
+import { formatList, sanitizeLine } from '../../base/format.ts';
 import { shell } from '../../base/quoting.ts';
 import { displayName } from '../../base/replicas.ts';
 import { findDataDirectory, findHostDirectory, needsOwnDirectory } from '../../guard/directories.ts';
@@ -27,7 +27,7 @@ export const isComposeServer = (details: ContainerDetails): boolean =>
   readComposeFileLabels(details) !== null &&
   needsOwnDirectory(details);
 
-/** Returns a note for each of the servers that would lose its data. It sends them no query. @throws StackError */
+/** Returns the notes on servers that would lose their data; alike ones share a note. It sends them no query. @throws StackError */
 export async function findVolatileData(
   platform: Platform,
   servers: readonly ContainerDetails[],
@@ -41,7 +41,12 @@ export async function findVolatileData(
   if (likely.length === 0) return [];
 
   const confirmed = likely.map(({ details }) => details);
-  return listLosses(confirmed, await readStackStorage(platform, confirmed, []), state).map(toNote);
+  const losses = listLosses(confirmed, await readStackStorage(platform, confirmed, []), state);
+  const alike = Map.groupBy(
+    losses,
+    (loss) => `${loss.details.container.image} ${explainLoss(loss) ?? loss.details.container.name}`,
+  );
+  return [...alike.values()].flatMap(toNote);
 }
 
 /** A cheap test, which spares the usual server, whose data directory is in a named volume, all further reads. */
@@ -82,38 +87,47 @@ const listData = ({ data, stores = [] }: ContainerData) => [
 ];
 const findLostData = (data: ContainerData) => listData(data).find(({ fates }) => fates.remove.outcome === 'lost');
 
-function toNote({ details, data, danger }: Loss): Finding {
-  const name = displayName(details.container);
-  const lost = findLostData(data);
-  const fate = lost?.fates.remove;
-  const place = lost?.places?.[0];
-  if (fate?.outcome !== 'lost') {
-    const fix = `Set \`hostname: "${data.hostData?.hostname}"\` for the service.`;
-    return createReason(
-      'containers.volatile-data',
-      'ok',
-      name,
-      sanitizeLine(`after \`docker compose down\`, ${danger}`),
-      sanitizeLine(fix),
-    );
-  }
+/** Says where the data is; null if it is kept, and only the host's name that it depends on is lost. */
+function explainLoss({ details, data }: Loss): string | null {
+  const fate = findLostData(data)?.fates.remove;
+  if (fate?.outcome !== 'lost') return null;
 
   const named = (details.mounts ?? []).filter(
     (mount) => mount.type === 'volume' && !isAnonymousVolume(mount.name ?? ''),
   );
   const misplaced = named.length === 1 ? `, and not in the volume that is mounted at ${named[0]?.destination}` : '';
-  const why = fate.why.replace(/ \(\w{64}\)/, '');
-  const text = sanitizeLine(`\`docker compose down\` would lose the data of ${name}: ${why}${misplaced}`);
-  const fix = place && adviseOnMove(details, place.mount === '/' ? place.directory : place.mount);
-  return createReason('containers.volatile-data', 'ok', name, text, fix);
+  return fate.why.replace(/ \(\w{64}\)/, '') + misplaced;
+}
+
+function toNote(losses: readonly Loss[]): readonly Finding[] {
+  const [first] = losses;
+  if (first === undefined) return [];
+
+  const name = displayName(first.details.container);
+  const why = explainLoss(first);
+  if (why === null) {
+    const text = sanitizeLine(`after \`docker compose down\`, ${first.danger}`);
+    const fix = sanitizeLine(`Set \`hostname: "${first.data.hostData?.hostname}"\` for the service.`);
+    return [createReason('containers.volatile-data', 'ok', name, text, fix)];
+  }
+
+  const members = losses.map(({ details }) => displayName(details.container));
+  const text = sanitizeLine(`\`docker compose down\` would lose the data of ${formatList(members)}: ${why}`);
+  const moves = losses.map(adviseOnMove);
+  const order = moves.length > 1 ? ['Move the data of one member at a time.'] : [];
+  const fix = moves.includes(undefined) ? undefined : [...order, ...moves].join('\n');
+  const note = createReason('containers.volatile-data', 'ok', members.length > 1 ? null : name, text, fix);
+  return [members.length > 1 ? { ...note, members } : note];
 }
 
 /** A new mount alone would hide the data. `docker cp` keeps the files' owners only inside an archive. */
-function adviseOnMove(details: ContainerDetails, path: string): string | undefined {
+function adviseOnMove({ details, data }: Loss): string | undefined {
   const { name, service, project } = details.container;
   const files = readComposeFileLabels(details);
-  if (files === null) return undefined;
+  const place = findLostData(data)?.places?.[0];
+  if (files === null || place === undefined) return undefined;
 
+  const path = place.mount === '/' ? place.directory : place.mount;
   const archive = `${name}.tar`;
   const create = ['up', '--no-start', '--no-deps', service ?? name];
   return [

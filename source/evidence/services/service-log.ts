@@ -3,7 +3,7 @@
 import { displayName } from '../../base/replicas.ts';
 import { type Container, isApplication } from '../../base/topology.ts';
 import { createEntryStartTest, groupLogLines } from '../../logs/entry/grouping.ts';
-import { joinSummary, summarizeEntry } from '../../logs/entry/summary.ts';
+import { hasFailedStatus, joinSummary, summarizeEntry } from '../../logs/entry/summary.ts';
 import { createOwnLineTest } from '../../logs/own-statements.ts';
 import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { createDeferredCall } from '../../monitor/deferred-call.ts';
@@ -91,7 +91,8 @@ export class ServiceLog {
     const entry = readTimedEntry(kept.lines);
     const summary = summarizeEntry(entry, kept.skipped);
     const text = sanitizeForTerminal(this.#options.redact(joinSummary(summary)));
-    const line = { service: displayName(this.container), at: kept.at, level: entry.level, text };
+    const status = hasFailedStatus(entry) && { hasFailedStatus: true };
+    const line = { service: displayName(this.container), at: kept.at, level: entry.level, text, ...status };
     kept.shown = summary.more === '' ? line : { ...line, more: summary.more };
     return kept.shown;
   }

@@ -9,6 +9,8 @@ export type RecentLine = {
   readonly at: number;
   readonly level: LogLevel | null;
   readonly text: string;
+  /** It reports a 5xx answer, which an access log does at its usual level. */
+  readonly hasFailedStatus?: boolean;
   /** Like `+40 lines`; absent if the entry has only one. */
   readonly more?: string;
 };

@@ -31,6 +31,9 @@ export const hasFailedStatus = (entry: LogEntry): boolean =>
   findField(entry, patterns.status)?.value.startsWith('5') ??
   /\b[A-Z]{3,7} \/\S*(?: HTTP\S+)? 5\d\d\b/.test(entry.message);
 
+/** Returns where the status begins in the shown text of such an entry, or -1. */
+export const findFailedStatus = (text: string): number => text.search(/(?<=^| )5\d\d\b/);
+
 /** `skippedLines` are those of the entry that were not read. */
 export function summarizeEntry(entry: LogEntry, skippedLines = 0): EntrySummary {
   const request = entry.firstLine.format === 'record' ? listRequestFields(entry) : [];

@@ -6,7 +6,7 @@ import type { SystemName } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import { conditionOf, type Finding, problemsOf } from '../../model/finding.ts';
 import { cutOffCode, isLoginFailure } from '../../model/presence.ts';
-import type { MemberRowBase, Report } from '../../model/report.ts';
+import type { ContainerRow, MemberRowBase, Report } from '../../model/report.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { MetricHistory, StackView } from '../../model/view.ts';
 import type { TextFilter } from '../../text/filter.ts';
@@ -35,7 +35,7 @@ export type PaneOptions = {
   /** The pane fills the screen, and shows its details. */
   readonly isZoomed?: boolean;
   readonly isFocused?: boolean;
-  /** The key of the selected row, which stays visible whatever its state. */
+  /** The key of the row that the user has selected, which stays visible whatever its state. */
   readonly selected: string | undefined;
   /** The current time in epoch ms, used to compute ages. */
   readonly now: number;
@@ -53,16 +53,22 @@ export type PaneOptions = {
   readonly cluster?: { readonly system: SystemName; readonly name: string; readonly above: readonly string[] };
 };
 
-/** A pane's content for one view. It is cheap to create, because rows are rendered on demand. */
-export type PaneContent = {
+/** What a pane's title line says. */
+export type PaneHeading = {
   readonly title?: string;
   /** Summary items for the title bar, most important first. The last ones are dropped in a narrow pane. */
   readonly facts: readonly TextSpan[];
+  readonly level: Level;
+};
+
+/** A pane's content for one view. It is cheap to create, because rows are rendered on demand. */
+export type PaneContent = PaneHeading & {
   /** Replaces `facts` while the pane has only one line. */
   readonly summaryFacts?: readonly TextSpan[];
-  /** The number of rows that no other pane shows in some form. They come first in `compact`. */
-  readonly essentialRows?: number;
-  readonly level: Level;
+  /** Lets a wide screen draw the pane as two. The right one has the sections with a caption. */
+  readonly halves?: readonly [PaneHeading, PaneHeading] | undefined;
+  /** The lines that the pane needs whatever its rows' state, if they differ from those of its sections. */
+  readonly steadyLines?: number;
   readonly sections: readonly TableSection[];
   /** Replaces the sections when not all rows fit. */
   readonly compact?: () => readonly TableSection[];
@@ -71,10 +77,6 @@ export type PaneContent = {
 
 export type Pane = {
   readonly title: string;
-  /** The number of lines that the pane's tables need for a typical stack; used to lay out the panes. */
-  readonly typicalLines: number;
-  /** The pane's relative width when panes are side by side; equal to the others if omitted. */
-  readonly weight?: number;
   /** Whether the stack contains anything for this pane to show. */
   present(report: Report): boolean;
   /** Applies `options.filter` to the rows, and passes them and `options.sort` to `createTableSection`. */
@@ -203,14 +205,16 @@ export function memberTable<Row extends MemberRowBase>(
   );
   const listProblems = (row: Row): readonly Finding[] =>
     problems.filter(({ member, members }) => member === row.name || members?.includes(row.name));
-  const isFailing = (row: Row): boolean =>
-    !isStarting && listProblems(row).some((problem) => marksAsFailing(problem, view));
+  const isStopped = ({ reading, container }: Row): boolean =>
+    reading !== 'ok' && view.report.containers.some((row) => row.name === container && wasStopped(row, view.report));
+  const isFailing = (row: Row): boolean => !isStarting && !isStopped(row) && listProblems(row).some(marksAsFailing);
 
   function listMessages(row: Row): readonly TextSpan[] | null {
     const texts = listProblemTexts(row, view, now);
     if (texts === null) return null;
     if (isFailing(row)) return texts.map(({ text, style }) => span(text, style === 'strong' ? 'bad' : style));
     if (isStarting && row.reading === 'absent') return [span('not started')];
+    if (isStopped(row)) return [span('stopped', 'faint')];
     return isStarting || listProblems(row).some(isAboutStart) ? [span('starting', 'strong')] : texts;
   }
 
@@ -222,20 +226,21 @@ export function memberTable<Row extends MemberRowBase>(
     key: ({ name }) => memberKey(system, name, cluster),
     problemMessages: listMessages,
     dim: () => isDim(view),
+    isFailing,
     sort,
   });
 }
 
 const isAboutStart = ({ code }: Finding): boolean => conditionOf(code) === 'member-starting';
 
-/**
- * A problem does not mark its member as failing if the member's state is unknown, if it is starting, or if its project
- * was stopped.
- */
-function marksAsFailing(problem: Finding, { report: { project } }: StackView): boolean {
-  const isStopped = project?.state === 'stopped' || project?.state === 'stopping';
-  return problem.level !== 'unknown' && !isAboutStart(problem) && !isStopped;
-}
+/** A problem does not mark its member as failing if the member's state is unknown, or if it is starting. */
+const marksAsFailing = (problem: Finding): boolean => problem.level !== 'unknown' && !isAboutStart(problem);
+
+/** Whether a container was asked to stop, alone or with its project. That is never drawn in red. */
+export const wasStopped = (row: ContainerRow, { project }: Report): boolean =>
+  project?.state === 'stopped' ||
+  project?.state === 'stopping' ||
+  (row.state === 'exited' && row.serviceState === 'stopped');
 
 const replicationColumns: readonly string[] = ['upstream', 'link', 'lag'];
 

@@ -20,7 +20,6 @@ import type { EtcdPeer, EtcdReport, EtcdRow } from './types.ts';
 export const etcdPane: SystemPane = {
   title: 'etcd',
   key: { label: 'etcd', help: 'Go to the etcd pane' },
-  typicalLines: 4,
   present: (report) => report.etcd !== null,
   content(view, options) {
     const etcd = view.report.etcd;

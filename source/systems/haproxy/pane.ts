@@ -8,7 +8,6 @@ import { describeRoutes, describeWriteTargets, type HaproxyRow, noWriteTargetTex
 export const haproxyPane: SystemPane = {
   title: 'HAProxy',
   key: { label: 'haproxy', help: 'Go to the HAProxy pane' },
-  typicalLines: 2,
   present: (report) => report.haproxy != null,
   content(view, options) {
     const members = view.report.haproxy?.members ?? [];

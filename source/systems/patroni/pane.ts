@@ -23,8 +23,6 @@ import type { PatroniReport, PatroniRow } from './types.ts';
 export const patroniPane: SystemPane = {
   title: 'Patroni',
   key: { label: 'patroni', help: 'Go to the Patroni pane' },
-  typicalLines: 4,
-  weight: 1.26,
   present: (report) => report.patroni !== null,
   content(view, options) {
     const patroni = view.report.patroni;
@@ -115,7 +113,7 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     cell: (row) => (isLeader(row) ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
   }),
-  sparklineColumn('TPS 5m', history, 'tps', 10),
+  sparklineColumn('TPS 5m', history, 'tps', 50),
   numberColumn({ id: 'tps', title: 'TPS', width: 5, priority: 68 }, (row) => row.postgres.tps, formatRate),
   latencyColumn(),
 ];

@@ -22,8 +22,6 @@ import type { PostgresReport, PostgresRow } from './types.ts';
 export const postgresPane: SystemPane = {
   title: 'PostgreSQL',
   key: { label: 'postgres', help: 'Go to the pane of PostgreSQL without Patroni' },
-  typicalLines: 3,
-  weight: 1.26,
   present: (report) => report.postgres !== undefined,
   content(view, options) {
     const { postgres } = view.report;
@@ -90,7 +88,7 @@ const columnsFor = (history: MetricHistory, primary: string | null): readonly Co
     cell: (row) => (row.role === 'primary' ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
   }),
-  sparklineColumn('TPS 5m', history, 'postgres-tps', 10),
+  sparklineColumn('TPS 5m', history, 'postgres-tps', 50),
   rightAlignedColumn('tps', 'TPS', 5, 68, { cell: (row) => formatRate(row.tps), sort: (row) => row.tps }),
   latencyColumn(),
 ];

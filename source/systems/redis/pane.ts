@@ -30,16 +30,22 @@ import type { RedisReport, RedisRow } from './types.ts';
 export const redisPane: SystemPane = {
   title: 'Redis · Sentinel',
   key: { label: 'redis and sentinel', help: 'Go to the Redis and Sentinel pane' },
-  typicalLines: 9,
   present: (report) => report.redis !== null || report.sentinel !== null,
   content(view, options) {
-    const { redis } = view.report;
+    const { redis, sentinel } = view.report;
     const sentinelFacts = listSentinelFacts(view);
     const redisFacts = redis === null ? [] : listRedisFacts(redis);
     return {
       title: redis === null ? 'Sentinel' : 'Redis',
       level: worstVerdictOf(view),
       facts: redis === null ? sentinelFacts : redisFacts,
+      halves:
+        redis === null || sentinel === null
+          ? undefined
+          : [
+              { title: 'Redis', level: redis.verdict, facts: redisFacts },
+              { title: 'Sentinel', level: sentinel.verdict, facts: sentinelFacts },
+            ],
       summaryFacts: [
         ...redisFacts,
         ...sentinelFacts.map((fact, index) =>
@@ -133,7 +139,7 @@ const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
     cell: (row) => (row.role === 'master' ? span('–', 'faint') : formatLag(row.lagBytes)),
     sort: (row) => row.lagBytes,
   }),
-  sparklineColumn('OPS 5m', history, 'ops', 20),
+  sparklineColumn('OPS 5m', history, 'ops', 200),
   rightAlignedColumn('ops', 'OPS/s', 6, 68, numericCell('opsPerSecond', formatRate)),
   latencyColumn(),
 ];

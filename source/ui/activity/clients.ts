@@ -7,6 +7,7 @@ import type { ClientConnectionGroup } from '../../systems/contract/sessions.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection, leftAlignedColumn } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { contentWidthColumn, fillWidthColumn, numberColumn, type RowDetails } from '../sessions/tab.ts';
 
 /** A client's link to a server, from the last inspection, and its current sessions there. Either may be missing. */
@@ -91,6 +92,9 @@ const columns: readonly Column<ClientRow>[] = [
   numberColumn('CONN', 6, 4, ({ connections }) => connections, formatCount),
 ];
 
+const summarise = ({ client, server, sessions }: ClientRow): TextSpan =>
+  span(sanitizeText(`${client} → ${server}${sessions === '' ? '' : ` (${sessions})`}`), 'faint');
+
 export const buildClientsPane: Pane['content'] = (view, { activity, filter, sort }) => {
   const all = listClients(view, activity);
   const rows = applyFilter(filter, all, (row) => `${row.key} ${row.state} ${row.login} ${describeRow(row)}`);
@@ -101,6 +105,7 @@ export const buildClientsPane: Pane['content'] = (view, { activity, filter, sort
   return {
     level: failing > 0 ? 'degraded' : 'ok',
     facts,
+    summaryFacts: [...facts, ...all.map(summarise)],
     sections: [createTableSection({ columns, rows, key: ({ key }) => key, sort })],
     emptyMessage: all.length > 0 ? 'no client matches' : 'no clients seen',
   };

@@ -2,6 +2,7 @@
 import type { StackEvent } from '../../base/events.ts';
 import type { LoggedError } from '../../evidence/services/types.ts';
 import type { ErrorRow } from '../../model/errors.ts';
+import type { StackView } from '../../model/view.ts';
 import { interruptionKinds, wasActionRunning } from '../../stack/incident-signals.ts';
 import type { ListedError, PaneOptions } from '../../systems/contract/pane.ts';
 import type { ModelPart } from '../frame/screen.ts';
@@ -39,6 +40,11 @@ export function listErrors(model: ModelPart<'sessions' | 'logFeed'>): readonly L
   return [...byOrigin]
     .flatMap(([origin, group]) => group.map((error, index) => ({ ...error, key: `${origin} ${index}` })))
     .sort((a, b) => Number(isRecentError(b, at)) - Number(isRecentError(a, at)) || b.firstAt - a.firstAt);
+}
+
+export function explainNoErrors({ snapshot }: StackView): string {
+  if (snapshot.engine.lacks?.includes('logs')) return 'none counted; logs cannot be read by address';
+  return snapshot.evidence === undefined ? 'not checked yet' : 'no recent errors seen';
 }
 
 /**

@@ -1,13 +1,14 @@
 import { wholeError } from '../../base/finding.ts';
 import { formatAge, formatCount, formatTimeOfDay, plural } from '../../base/format.ts';
-import type { StackView } from '../../model/view.ts';
 import type { Pane, ListedError as Row } from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
-import { span } from '../../text/spans.ts';
+import { span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { contentWidthColumn, fillWidthColumn, numberColumn, type RowDetails } from '../sessions/tab.ts';
-import { isRecentError } from './error-list.ts';
+import { explainNoErrors, isRecentError } from './error-list.ts';
+
+const describe = ({ text, statement }: Row): string => (statement === null ? text : `${text} · ${statement}`);
 
 function chooseColumns(rows: readonly Row[], now: number): readonly Column<Row>[] {
   const columns: Column<Row>[] = [];
@@ -16,7 +17,6 @@ function chooseColumns(rows: readonly Row[], now: number): readonly Column<Row>[
   if (rows.some(({ member }) => member !== null))
     columns.push(contentWidthColumn('SERVER', 3, 16, ({ member }) => member ?? '–'));
 
-  const describe = ({ text, statement }: Row): string => (statement === null ? text : `${text} · ${statement}`);
   const title = rows.some(({ statement }) => statement !== null) ? 'ERROR · STATEMENT' : 'ERROR';
   return [
     ...columns,
@@ -33,17 +33,18 @@ export const buildErrorsPane: Pane['content'] = (view, { errors: all = [], filte
   return {
     level: all.some(({ isOngoing }) => isOngoing) ? 'degraded' : 'ok',
     facts: all.length === 0 ? [] : [span(plural(all.length, 'kind')), span(`${formatCount(total)} in all`)],
-    summaryFacts: all
-      .slice(0, 1)
-      .map(({ client, member, text }) => span(sanitizeText(`${client ?? member ?? 'client'}: ${text}`))),
+    summaryFacts: all.slice(0, 1).map((row) => summarise(row, all.length - 1, isOld(row))),
     sections: [createTableSection({ columns: chooseColumns(all, now), rows, key: ({ key }) => key, dim: isOld, sort })],
     emptyMessage: all.length > 0 ? 'no error matches' : explainNoErrors(view),
   };
 };
 
-function explainNoErrors({ snapshot }: StackView): string {
-  if (snapshot.engine.lacks?.includes('logs')) return 'none counted; logs cannot be read by address';
-  return snapshot.evidence === undefined ? 'not checked yet' : 'no recent errors seen';
+/** The counts come first, because the end of the line may be cut off. */
+function summarise(row: Row, others: number, isOld: boolean): TextSpan {
+  const kinds = others === 0 ? '' : `1 of ${others + 1} kinds · `;
+  const count = row.count === 1 ? '' : `×${formatCount(row.count)} `;
+  const text = `${kinds}${count}${row.client ?? row.member ?? 'client'}: ${describe(row)}`;
+  return span(sanitizeText(text), isOld ? 'faint' : 'strong');
 }
 
 export function describeError(row: Row | undefined): RowDetails | null {

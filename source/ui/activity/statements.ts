@@ -127,6 +127,7 @@ export const buildStatementsPane: Pane['content'] = ({ report }, { activity, fil
       statements.length === 0
         ? []
         : [...summarize(activity, canTrace), ...readFailures].map((text) => span(sanitizeText(text))),
+    summaryFacts: statements.slice(0, 1).map(statementCell),
     sections: [createTableSection({ columns, rows, key: ({ key }) => key, sort })],
     emptyMessage: statements.length > 0 ? 'no statement matches' : gaps || nothingSeen,
   };

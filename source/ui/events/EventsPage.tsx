@@ -1,4 +1,3 @@
-import { sortEventsByTime } from '../../base/events.ts';
 import { formatTimeOfDay } from '../../base/format.ts';
 import { suggestFixForReason } from '../../doctor/doctor-hints.ts';
 import type { Finding } from '../../model/finding.ts';
@@ -15,13 +14,20 @@ import { listVerdictReasons, reasonMarkSpans } from '../frame/Header.tsx';
 import { linkToIncidentGraphs, linkToReasonGraphs } from '../frame/links.ts';
 import type { LayerProps, ModelPart } from '../frame/screen.ts';
 import { incidentRowKey, selectedEventKey } from '../layers.ts';
-import { eventLines, eventSearchText, eventSpans, explainEventMarks, incidentPrefix } from '../overview/timeline.ts';
+import {
+  eventLines,
+  eventSearchText,
+  eventSpans,
+  explainEventMarks,
+  incidentPrefix,
+  listShownEvents,
+} from '../overview/timeline.ts';
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
 export function EventsPage({ layer, ...model }: LayerProps<'help' | 'events'> & ModelPart<'now' | 'doctor'>) {
   const { view, state } = model;
   const filter = createTextFilter(layer.filter);
-  const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventSearchText);
+  const events = applyFilter(filter, listShownEvents(view?.events ?? []), eventSearchText);
   const incidents = applyFilter(filter, view?.incidents ?? [], formatIncident);
 
   const { columns } = useFrameInside();

@@ -22,6 +22,8 @@ export function layOutTableRows(sections: readonly TableSection[], columns: numb
       rows.unshift({ key: null, draw: () => section.header(columns) });
     if (index > 0 && spare >= sections.length - 1)
       rows.unshift({ key: null, draw: () => drawCaption(section, columns) });
+    const { note } = section;
+    if (note !== undefined && spare > 0) rows.push({ key: null, draw: () => note(columns) });
     return rows;
   });
 }

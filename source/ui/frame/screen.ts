@@ -23,7 +23,7 @@ import type { AttachDialog, TraceLayer } from '../trace/types.ts';
 export type LazyUiParts = {
   readonly layerViews: LayerViews | null;
   readonly logs: LogsModel | null;
-  readonly LogPane?: ComponentType<LogPaneProps & { readonly id: PaneId }> | undefined;
+  readonly LogPane?: ComponentType<LogPaneProps> | undefined;
   readonly logFeed?: LogFeed | undefined;
   /** The configuration and the processes of the container whose details are open. */
   readonly description?: { readonly container: string; readonly blocks: readonly DescriptionBlock[] } | undefined;

@@ -1,5 +1,5 @@
 import { type AnsiSpan, parseAnsiSpans } from '../../logs/ansi.ts';
-import { hasFailedStatus, joinSummary, summarizeEntry } from '../../logs/entry/summary.ts';
+import { findFailedStatus, hasFailedStatus, joinSummary, summarizeEntry } from '../../logs/entry/summary.ts';
 import { countSkippedLines, readBufferedEntry } from '../../logs/read-buffered.ts';
 import { sanitizeForTerminal, toSanitizedSpans } from '../../logs/sanitize.ts';
 import type { LogBuffer } from '../../logs/types.ts';
@@ -34,7 +34,7 @@ export function decodeLogDisplayText(
     buffer.cut(slot) + Math.max(0, summary.message.length - maxLength) + Math.max(0, summary.fields.length - maxLength);
   const shown = display.wrap ? text + more : text;
   // An access log reports a 5xx answer at its usual level.
-  const at = message.runs.length === 0 ? message.text.search(/(?<=^| )5\d\d\b/) : -1;
+  const at = message.runs.length === 0 ? findFailedStatus(message.text) : -1;
   const status = at >= 0 && hasFailedStatus(entry) ? [{ from: at, to: at + 3, style: 'bad' as const }] : [];
   const runs = [...message.runs, ...status, { from: message.text.length, to: shown.length, style: 'faint' as const }];
   return { text: shown, runs, omittedBytes, more };

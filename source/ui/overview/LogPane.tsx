@@ -3,7 +3,8 @@
 import { formatList, formatTimeOfDay, plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
 import type { Container } from '../../base/topology.ts';
-import type { LogExcerpt, LogFeed } from '../../evidence/services/types.ts';
+import type { LogExcerpt, LogFeed, RecentLine } from '../../evidence/services/types.ts';
+import { findFailedStatus } from '../../logs/entry/summary.ts';
 import { listAllContainers } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { chooseServiceColour } from '../../systems/contract/pane.ts';
@@ -32,7 +33,7 @@ export function LogPane(props: LogPaneProps) {
   const nameColumns = Math.min(useArea().columns >= 100 ? 16 : 11, Math.max(0, ...names.map(widthOf)));
   const shortNames = shortenSimilarNames(names, nameColumns);
 
-  const rows = excerpt.lines.map(({ line: { at, service, level, text, more }, ...repeats }) =>
+  const rows = excerpt.lines.map(({ line, line: { at, service, level, more }, ...repeats }) =>
     withMore(more, inside.columns, [
       span(inside.columns >= 70 ? `${formatTimeOfDay(at)} ` : '', 'faint'),
       span(
@@ -41,7 +42,7 @@ export function LogPane(props: LogPaneProps) {
       ),
       levelLetters[level ?? 'info'] ?? span(' '),
       span(formatRepeats(repeats), 'faint'),
-      span(` ${sanitizeText(text)}`, level === 'debug' ? 'faint' : 'plain'),
+      ...drawText(line),
     ]),
   );
   const hidesRoutine = listQuietContainers(props).length > 0;
@@ -51,6 +52,14 @@ export function LogPane(props: LogPaneProps) {
   const hint = container !== null && state.pane === 'containers' ? 'Esc all services' : null;
   const corner = hidesRoutine ? 'routine lines hidden' : hint;
   return <Frame title={title} corner={corner === null ? [] : [span(corner, 'faint')]} edge="faint" rows={rows} />;
+}
+
+function drawText({ text, level, hasFailedStatus }: RecentLine): Spans {
+  const shown = ` ${sanitizeText(text)}`;
+  const style = level === 'debug' ? 'faint' : 'plain';
+  const at = hasFailedStatus ? findFailedStatus(shown) : -1;
+  if (at < 0) return [span(shown, style)];
+  return [span(shown.slice(0, at), style), span(shown.slice(at, at + 3), 'bad'), span(shown.slice(at + 3), style)];
 }
 
 /** The count of an entry's further lines stays visible, even if its text is cut off. */
@@ -106,8 +115,8 @@ function buildTitle(
   if (skippedCount > 0) notes.push(`${plural(skippedCount, 'log')} not followed`);
   if (failure !== null) notes.push(failure);
   return [
-    span('l ', 'faint'),
-    span('Log'),
+    span('l', 'key'),
+    span(' Log'),
     span(' ── ', 'faint'),
     service === null ? span('all services') : span(sanitizeText(service), chooseServiceColour(service, view)),
     ...notes.flatMap((note) => [span(' · ', 'faint'), span(sanitizeText(note), 'strong')]),

@@ -1,38 +1,27 @@
 import { Box } from 'ink';
-import {
-  Children,
-  createContext,
-  Fragment,
-  isValidElement,
-  memo,
-  type PropsWithChildren,
-  type ReactNode,
-  use,
-} from 'react';
-import type { PaneId } from '../../systems/contract/pane.ts';
+import { createContext, Fragment, memo, type ReactNode, use } from 'react';
 import { Area, ThemeContext } from '../components/Area.tsx';
 import { Boundary } from '../components/Boundary.tsx';
 import { Rows } from '../components/Rows.tsx';
 import { UndrawnPane } from '../frame/Failures.tsx';
-import type { LayoutBand } from './layout.ts';
+import type { LayoutBand, PaneSlot } from './layout.ts';
 
 type GridProps = { readonly bands: readonly LayoutBand[] };
-const PanesContext = createContext<ReadonlyMap<PaneId, ReactNode>>(new Map());
-const Slot = ({ id }: { readonly id: PaneId }) => (
-  <Boundary task={`draw the ${id} pane`} fallback={<UndrawnPane />}>
-    {use(PanesContext).get(id)}
+type DrawSlot = (slot: PaneSlot) => ReactNode;
+
+const DrawContext = createContext<DrawSlot>(() => null);
+const Slot = ({ slot }: { readonly slot: PaneSlot }) => (
+  <Boundary task={`draw the ${slot.pane} pane`} fallback={<UndrawnPane />}>
+    {use(DrawContext)(slot)}
   </Boundary>
 );
 
-/** Places each child in the slot that its `id` was granted by `layOutPanes`. */
-export function PaneGrid({ bands, children }: PropsWithChildren<GridProps>) {
-  const panes = Children.toArray(children).filter(isValidElement<{ readonly id: PaneId }>);
-  return (
-    <PanesContext value={new Map(panes.map((pane) => [pane.props.id, pane]))}>
-      <Bands bands={bands} />
-    </PanesContext>
-  );
-}
+/** Places the panes in the slots of `layOutPanes`. */
+export const PaneGrid = ({ bands, draw }: GridProps & { readonly draw: DrawSlot }) => (
+  <DrawContext value={draw}>
+    <Bands bands={bands} />
+  </DrawContext>
+);
 
 function Divider({ lines }: { readonly lines: number }) {
   const line = use(ThemeContext).paint.faint('│');
@@ -45,18 +34,14 @@ function Divider({ lines }: { readonly lines: number }) {
 
 /** The boxes render only when the layout changes. */
 const Bands = memo(({ bands }: GridProps) =>
-  bands.map(({ columns, hasDivider }) => (
-    <Box key={columns[0]?.slots[0]?.pane} flexShrink={0}>
-      {columns.map(({ width, slots }, index) => (
-        <Fragment key={slots[0]?.pane}>
-          {hasDivider && index > 0 && <Divider lines={slots.reduce((sum, { lines }) => sum + lines, 0)} />}
-          <Box flexDirection="column">
-            {slots.map(({ pane, lines }) => (
-              <Area key={pane} columns={width} lines={lines}>
-                <Slot id={pane} />
-              </Area>
-            ))}
-          </Box>
+  bands.map(({ lines, slots, hasDivider }) => (
+    <Box key={slots[0]?.pane} flexShrink={0}>
+      {slots.map((slot, index) => (
+        <Fragment key={`${slot.pane} ${slot.half}`}>
+          {hasDivider && index > 0 && <Divider lines={lines} />}
+          <Area columns={slot.columns} lines={lines}>
+            <Slot slot={slot} />
+          </Area>
         </Fragment>
       ))}
     </Box>

@@ -58,11 +58,15 @@ type PaneState = PagePane & {
   readonly filter?: string | undefined;
 };
 
-/** Returns the props of a pane that is collapsed to its title line. */
-export function selectSummary(state: PaneState, columns: number): TablePaneProps {
-  const content = state.content && { ...state.content, facts: state.content.summaryFacts ?? state.content.facts };
-  // Facts that do not fit are dropped from a title. A single fact gets unlimited width, so it is truncated instead.
-  const title = paneTitle({ ...state, content }, content?.facts.length === 1 ? Infinity : columns - 2);
+/** Returns the props of a pane that is only its title line. The rule after its name fills `nameColumns`. */
+export function selectSummary(state: PaneState, columns: number, nameColumns = 0): TablePaneProps {
+  const { content } = state;
+  const summary = content?.summaryFacts ?? content?.facts ?? [];
+  const facts =
+    content === null || content.sections.some(({ keys }) => keys.length > 0) || summary.length > 0
+      ? summary
+      : [span(content.emptyMessage, 'faint')];
+  const title = paneTitle({ ...state, content: content && { ...content, facts } }, columns - 2, nameColumns);
   return { id: state.pane.id, title, corner: [], rows: [], form: 'collapsed' };
 }
 
@@ -85,24 +89,26 @@ export function selectVisibleRows(state: PaneState, area: AreaSize, frame: Frame
   return { id: pane.id, title, corner, rows, form: isFocused ? 'focused' : 'open' };
 }
 
-/** Builds a pane's title from its key, a status mark if it is not ok, its name, and as many facts as fit. */
-function paneTitle({ pane: { label, title }, content, isFocused }: PaneState, available: number): Spans {
+/**
+ * Builds a pane's title from its key, a status mark if it is not ok, its name, and as many facts as fit. A pane that is
+ * only this line has `nameColumns`, and always keeps its first fact.
+ */
+function paneTitle({ pane, content, isFocused }: PaneState, available: number, nameColumns?: number): Spans {
   const level = content?.level ?? 'ok';
-  const name = [
-    span(`${label} `, 'faint'),
-    ...(level === 'ok' ? [] : [levelMark(level), span(' ')]),
-    span(content?.title ?? title, isFocused ? 'strong' : 'plain'),
-  ];
+  const mark = level === 'ok' ? [] : [levelMark(level), span(' ')];
+  const title = content?.title ?? pane.title;
+  const name = [span(pane.label, 'key'), span(' '), ...mark, span(title, isFocused ? 'strong' : 'plain')];
+  const rule = ` ${'─'.repeat(2 + Math.max(0, (nameColumns ?? 0) - title.length - spansWidth(mark)))} `;
 
   // Dim the facts while the status is unknown, because they may be stale.
   const facts = (content?.facts ?? []).map((fact) => (level === 'unknown' ? span(fact.text, 'faint') : fact));
 
   const withFacts = (count: number): Spans => [
     ...name,
-    ...facts.slice(0, count).flatMap((fact, index) => [span(index === 0 ? ' ── ' : ' · ', 'faint'), fact]),
+    ...facts.slice(0, count).flatMap((fact, index) => [span(index === 0 ? rule : ' · ', 'faint'), fact]),
   ];
 
   let count = facts.length;
-  while (count > 0 && spansWidth(withFacts(count)) > available) count -= 1;
+  while (count > (nameColumns === undefined ? 0 : 1) && spansWidth(withFacts(count)) > available) count -= 1;
   return withFacts(count);
 }

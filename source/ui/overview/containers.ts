@@ -7,9 +7,15 @@ import { isWithoutEngine } from '../../model/snapshot.ts';
 import type { StackView } from '../../model/view.ts';
 import { describeHostTolerance } from '../../stack/hosts.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { historyPointsPerFiveMinutes, type Pane, type PaneOptions, viewAgeMs } from '../../systems/contract/pane.ts';
+import {
+  historyPointsPerFiveMinutes,
+  type Pane,
+  type PaneOptions,
+  viewAgeMs,
+  wasStopped,
+} from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
-import { type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { fitSpans, type Spans, span, spansWidth, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
 import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText, shortenSimilarNames } from '../../text/text.ts';
@@ -18,6 +24,8 @@ import { describeWait, drawNotes, drawPorts, drawWatchNote } from './service-cel
 type Row = ContainerRow & {
   readonly shownName: string;
   readonly isFailing: boolean;
+  /** The user has stopped it, so its exit code says nothing. */
+  readonly isStopped: boolean;
   readonly errorCount: number;
   readonly portsCell: Spans;
   readonly notesCell: Spans;
@@ -25,7 +33,6 @@ type Row = ContainerRow & {
 
 export const containersPane: Pane = {
   title: 'Containers',
-  typicalLines: 14,
   // Until a member is found, this pane explains why there is none.
   present: (report) => report.containers.length > 0 || systemNames.every((system) => report[system] == null),
   content(view, options) {
@@ -37,27 +44,37 @@ export const containersPane: Pane = {
 
     const { report } = view;
     const all = listRows(report, options);
-    const kept = showStopped ? all : all.filter((row) => !isHidden(row, report) || containerKeyOf(row) === selected);
-    const rank = (row: Row): number => rankRow(row, report);
-    const own = kept.filter((row) => rank(row) !== ranks.clusterMember || containerKeyOf(row) === selected);
-    const matching = applyFilter(filter, kept, matchText);
+    const isSelected = (row: Row): boolean => containerKeyOf(row) === selected;
     // Someone who zooms, filters or sorts is looking at the containers. An empty pane would have nothing to select.
-    const listsAll = options.isZoomed || matching !== kept || sort !== undefined || own.length === 0;
-    const rows = listsAll ? matching : own;
+    const matching = applyFilter(filter, all, matchText);
+    const own = all.filter((row) => !isClusterMember(row, report) || isSelected(row));
+    const listsAll = options.isZoomed || matching !== all || sort !== undefined || own.length === 0;
+    const listed = listsAll ? all : own;
 
-    const table = (shown: readonly Row[]) =>
-      createTableSection({
-        columns: columnsFor(view, kept),
+    // A project that is down lists its services, so that the user can select one and start it.
+    const notStartedCount = all.filter(({ isNotStarted }) => isNotStarted).length;
+    const foldsNotStarted = notStartedCount > 1 && notStartedCount < all.length;
+    const mayFold = (row: Row): boolean =>
+      !listsAll && !showStopped && !isSelected(row) && (row.isNotStarted ? foldsNotStarted : mayRest(row, report));
+    const folded = listed.filter((row) => mayFold(row) && (row.isNotStarted || isResting(row, report)));
+    const rows = (listsAll ? matching : own).filter((row) => !folded.includes(row));
+
+    const table = (shown: readonly Row[]) => ({
+      ...createTableSection({
+        columns: columnsFor(view, all),
         rows: shown,
         key: containerKeyOf,
         problemMessages: (row) => describeProblem(row, view, now),
         dim: (row) => row.reading === 'stale',
+        isFailing: (row) => row.isFailing,
         sort,
-      });
+      }),
+      note: folded.length === 0 ? undefined : (columns: number) => drawFolded(folded, report, columns),
+    });
 
-    const facts = [...listFacts(report, all, all.length - kept.length)];
-    if (!listsAll && own.length < kept.length) {
-      facts.push(span(`${kept.length - own.length} in other panes`, 'faint'));
+    const facts = [...listFacts(report, all)];
+    if (listed.length < all.length) {
+      facts.push(span(`${all.length - listed.length} in other panes`, 'faint'));
       if (options.isFocused) facts.push(span('z lists all', 'faint'));
     }
 
@@ -65,20 +82,32 @@ export const containersPane: Pane = {
     return {
       level: report.engine.state === 'connected' ? level : 'unknown',
       facts,
-      essentialRows: kept.filter((row) => rank(row) <= ranks.server).length,
+      // The heading, a row for each service, and the shared row. A job that runs or has failed takes that one.
+      steadyLines: 1 + listed.filter((row) => !mayFold(row)).length + Number(listed.some(mayFold)),
       sections: [table(rows)],
-      compact: () => [table(sort === undefined ? rows.toSorted((a, b) => rank(a) - rank(b)) : rows)],
+      compact: () => [table(sort === undefined ? rows.toSorted((a, b) => rankRow(a) - rankRow(b)) : rows)],
       emptyMessage: all.length > 0 ? 'no container matches' : noContainersText(view, options),
     };
   },
 };
 
-function listFacts(report: Report, all: readonly Row[], hiddenCount: number): Spans {
-  const failing = all.filter(({ isFailing }) => isFailing).length;
-  const running = all.filter(({ state }) => state === 'running').length;
-  const notStarted = all.filter(({ isNotStarted }) => isNotStarted).length;
-  const stopped = all.filter((row) => row.isStoppedOnPurpose && !isHidden(row, report)).length;
-  const expected = all.filter((row) => !row.isNotStarted && !row.isStoppedOnPurpose && !isFinishedJob(row)).length;
+/** Draws the row that the services without a running container share. */
+function drawFolded(rows: readonly Row[], { project }: Report, columns: number): Spans {
+  const ended = project === undefined ? 'stopped' : 'finished';
+  const groups = [...Map.groupBy(rows, ({ isNotStarted }) => (isNotStarted ? 'not started' : ended))];
+  const counts = groups.map(([state, group]) => `${group.length} ${state}`).join(', ');
+  const names = groups.flatMap(([, group]) => group.map(({ shownName }) => shownName)).join(', ');
+  const hint = [span('  '), span('a', 'key'), span(' lists them', 'faint')];
+  return [...fitSpans([span(sanitizeText(`${counts}: ${names}`), 'faint')], columns - spansWidth(hint)), ...hint];
+}
+
+function listFacts(report: Report, all: readonly Row[]): Spans {
+  const count = (matches: (row: Row) => boolean | undefined): number => all.filter(matches).length;
+  const failing = count(({ isFailing }) => isFailing);
+  const running = count(({ state }) => state === 'running');
+  const stopped = count(({ isStoppedOnPurpose }) => isStoppedOnPurpose);
+  const changed = count((row) => row.differsFromFile && isClusterMember(row, report));
+  const expected = count((row) => !row.isNotStarted && !row.isStoppedOnPurpose && !isFinishedJob(row));
   const state = report.project?.state ?? 'running';
   const hosts = describeHostTolerance(report);
   return [
@@ -86,9 +115,8 @@ function listFacts(report: Report, all: readonly Row[], hiddenCount: number): Sp
     state === 'running' ? null : span(`project ${state}`, 'strong'),
     span(running === expected ? `${running} running` : `${running} of ${expected} running`),
     hosts === null ? null : span(hosts),
+    changed > 0 ? span(`file changed for ${plural(changed, 'member')}`, 'strong') : null,
     stopped > 0 ? span(`${stopped} stopped`, 'faint') : null,
-    notStarted > 0 ? span(`${notStarted} not started`, 'faint') : null,
-    hiddenCount > 0 ? span(`${hiddenCount} ${report.project ? 'finished' : 'stopped'} (hidden)`, 'faint') : null,
   ].filter((fact) => fact !== null);
 }
 
@@ -105,11 +133,8 @@ const matchText = (row: Row): string =>
 /** Returns a container's unique row key: its name, or its id if it has no name. */
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
-/**
- * The order of the rows if not all fit. `published` is an application with a published port. A `clusterMember` has
- * nothing to say here, and is left to its cluster's pane at any size.
- */
-const ranks = { failing: 0, withErrors: 1, published: 2, application: 3, server: 4, clusterMember: 5, inactive: 6 };
+/** The order of the rows if not all fit. `published` is an application with a published port. */
+const ranks = { failing: 0, withErrors: 1, published: 2, application: 3, server: 4, inactive: 5 };
 
 /** Whether a container has a row in the pane of a system with several members. */
 export function isClusterMember({ role, name }: Pick<ContainerRow, 'role' | 'name'>, report: Report): boolean {
@@ -117,9 +142,8 @@ export function isClusterMember({ role, name }: Pick<ContainerRow, 'role' | 'nam
   return members.length > 1 && members.some(({ container }) => container === name);
 }
 
-function rankRow(row: Row, report: Report): number {
+function rankRow(row: Row): number {
   if (row.isFailing) return ranks.failing;
-  if (isClusterMember(row, report) && !row.isNotStarted && !row.differsFromFile) return ranks.clusterMember;
   if (row.errorCount > 0) return ranks.withErrors;
   if (row.isNotStarted || isFinishedJob(row)) return ranks.inactive;
   if (row.role === null || row.role === 'backend') return row.ports ? ranks.published : ranks.application;
@@ -129,27 +153,30 @@ function rankRow(row: Row, report: Report): number {
 /**
  * Whether a row's state is a failure. `state` comes from the engine, and `serviceState` is our judgement of the
  * service. A container that does not run has failed unless something explains that: it was not meant to start, it
- * waits for another, it exited cleanly, `docker compose watch` is replacing it, or its project starts or stops.
+ * waits for another, it was stopped or exited cleanly, `docker compose watch` is replacing it, or its project starts.
  */
-function hasFailed(row: ContainerRow, { project }: Report): boolean {
+function hasFailed(row: ContainerRow, report: Report): boolean {
   if (row.state === 'running' || row.serviceState === 'running') return row.serviceState === 'failing';
-  if (row.isNotStarted || row.isStoppedOnPurpose || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
+  if (row.isNotStarted || wasStopped(row, report) || row.waitsFor !== undefined || isCleanlyStopped(row)) return false;
   if (row.watch !== undefined && row.serviceState === 'starting') return false;
-  if (project?.state === 'starting') return row.state !== 'created' && row.state !== 'missing';
-  return project?.state !== 'stopped' && project?.state !== 'stopping';
+  return report.project?.state !== 'starting' || (row.state !== 'created' && row.state !== 'missing');
 }
 
 const isFinishedJob = ({ isJob, state, exitCode }: ContainerRow): boolean =>
   isJob === true && state === 'exited' && exitCode === 0;
 
 /**
- * Whether a row is hidden by default. A Compose project hides only its finished jobs, so that the user can select a
- * stopped service and start it. Other stacks hide every container that has stopped cleanly.
+ * Whether a container has ended as it should, and so needs no row of its own. In a Compose project, those are only the
+ * finished jobs, so that the user can select a stopped service and start it.
  */
-function isHidden(row: ContainerRow, { project }: Report): boolean {
+function isResting(row: ContainerRow, { project }: Report): boolean {
   if (project !== undefined) return isFinishedJob(row) && !row.hasOldImage;
   return isCleanlyStopped(row) && row.waitsFor === undefined;
 }
+
+/** A job counts even while it runs, so that the pane has one height before, during and after each run. */
+const mayRest = (row: ContainerRow, report: Report): boolean =>
+  (report.project !== undefined && row.isJob === true) || isResting(row, report);
 
 /** Whether a container that is no member (it has no `role`) has exited cleanly or has never started. */
 function isCleanlyStopped({ role, state, exitCode, serviceState }: ContainerRow): boolean {
@@ -174,11 +201,15 @@ function listRows(report: Report, { errors = [], findHost, now, isStarting }: Pa
     const shownName = nameRow(row, rowsByService);
     const links = linksByClient.get(shownName) ?? [];
     const errorCount = errorsByClient.get(shownName)?.reduce((sum, { count }) => sum + count, 0) ?? 0;
+    const isStopped = row.isStoppedOnPurpose ?? (row.state === 'exited' && report.project?.state === 'stopped');
     return {
       ...row,
       shownName,
+      isStopped,
       errorCount,
-      isFailing: (!isStarting && hasFailed(row, report)) || links.some(({ state }) => state === 'failing'),
+      isFailing:
+        (!isStarting && hasFailed(row, report)) ||
+        (!wasStopped(row, report) && links.some(({ state }) => state === 'failing')),
       portsCell: row.ports === undefined ? [] : drawPorts(row, findHost?.(row.id) ?? null),
       notesCell: drawNotes(row, links, errorCount, now),
     };
@@ -207,7 +238,7 @@ function describeProblem(row: Row, view: StackView, now: number): readonly TextS
   if (row.hasOldImage) return [span('not run with its current image', 'strong'), span('old image', 'strong')];
 
   const ports = row.portsCell.map(({ text }) => text).join('');
-  const showsError = (row.exitCode !== null && !row.isStoppedOnPurpose) || row.isFailing;
+  const showsError = (row.exitCode !== null && !row.isStopped) || row.isFailing;
   const notes = [
     drawWatchNote(row, now)?.text ?? '',
     // The state's cell already has the exit code.
@@ -225,7 +256,7 @@ function stateCell(row: Row): TextSpan {
   if (row.waitsFor !== undefined) return span('waiting', 'strong');
   if (row.isNotStarted || (row.state === 'missing' && !row.isFailing)) return span('not started');
   if (isFinishedJob(row)) return span('finished');
-  if (row.isStoppedOnPurpose) return span('stopped');
+  if (row.isStopped) return span('stopped');
   const code = row.exitCode === null || row.state === 'missing' ? '' : ` ${row.exitCode}`;
   return span(row.state + code, row.isFailing && row.state !== 'created' ? 'bad' : 'plain');
 }
@@ -294,8 +325,8 @@ function createNameColumn(rows: readonly Row[]): Column<Row> {
   });
 }
 
-/** The sparkline's scale reaches at least this far, so that an idle container's noise is not exaggerated. */
-const minCpuScalePercent = 10;
+/** The sparkline's scale reaches at least this far, so that a health check does not look like load. */
+const minCpuScalePercent = 50;
 
 /** A column's two numbers are its width and its priority. A narrow pane drops the lowest priorities first. */
 const columnsFor = ({ report, history }: StackView, rows: readonly Row[]): readonly Column<Row>[] => [

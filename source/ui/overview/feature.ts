@@ -56,7 +56,8 @@ export const overviewFeature: Feature = {
         // If a key has changed the state since this frame was drawn, the next frame does this instead.
         if (currentView === null || state() !== drawn) return;
         const focused = ensureFocusedPaneExists(drawn, shown().panes);
-        const next = past === null ? pinRowSelection(pruneRowMarks(focused, currentView), shown().keys) : focused;
+        const { keys, failingKeys } = shown();
+        const next = past === null ? pinRowSelection(pruneRowMarks(focused, currentView), keys, failingKeys) : focused;
         if (next !== drawn) setState(next);
       });
       useSampling(monitor, view(), () => (past === null ? shown().containers : null));

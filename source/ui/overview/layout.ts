@@ -1,27 +1,20 @@
 /**
- * Decides how many lines each pane of the overview gets. arrangement.ts decides where the panes are. Each pane states
- * what it has to show (its *need*), and the lines are then granted to a list of *claims*, most important first.
+ * Decides where the overview's panes are, and how large. The inputs are the terminal, the project's services and the
+ * user's focus. Health, errors and events are not among them, so nothing moves when something goes wrong.
  */
 
 import type { PaneId } from '../../systems/contract/pane.ts';
 import type { FrameStyle } from '../../text/box.ts';
-import { arrangePanes, type Band } from './arrangement.ts';
 
-/** A pane and its height in lines. A `summary` is collapsed to one line. */
-export type PaneSlot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
+/** A pane's place in a band. A `line` is the pane's title alone. `half` is set if the pane is drawn as two. */
+export type PaneSlot = Readonly<{ pane: PaneId; columns: number; form: 'open' | 'line'; half?: 0 | 1 }>;
 
-/** A horizontal band of the screen, made of columns of stacked panes. */
+/** Rows of the screen that hold one pane, or two side by side. */
 export type LayoutBand = {
-  readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[];
+  readonly lines: number;
+  readonly slots: readonly PaneSlot[];
   /** Panes without borders are kept apart by a vertical line, which is one character wide. */
-  readonly hasDivider?: boolean;
-};
-
-export type PaneLayout = {
-  readonly frame: FrameStyle;
-  readonly bands: readonly LayoutBand[];
-  /** The panes that are open, or will be as soon as they have a row. */
-  readonly open: readonly PaneId[];
+  readonly hasDivider: boolean;
 };
 
 export const minTerminalSize = { columns: 60, rows: 15 } as const;
@@ -32,189 +25,218 @@ export const isTooSmall = ({ columns, rows }: Readonly<{ columns: number; rows: 
 export const frameStyleFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): FrameStyle =>
   columns >= 100 && rows >= 32 ? 'boxed' : 'ruled';
 
-/** What a pane has to show. Its lines include headings, but not the frame. */
-export type PaneNeed = {
+export type PaneShape = {
   readonly pane: PaneId;
   /**
    * `services` is the containers pane. A system's pane is a `cluster` if it has several members, and otherwise a
-   * `server`. The timeline, the clients, the statements and the errors are `other`.
+   * `server`. A `stream` is a list of any length: the log, the timeline, the errors, the statements or the clients.
    */
-  readonly kind: 'services' | 'cluster' | 'server' | 'log' | 'other';
-  /** 0 if the pane is empty. */
-  readonly lines: number;
-  /** The lines needed if services that are not started, or that a cluster's pane also shows, are left out. */
-  readonly essentialLines: number;
-  readonly hasProblem: boolean;
+  readonly kind: 'services' | 'cluster' | 'server' | 'stream';
+  /** The lines of a table that has all its members, with headings. A stream has none. */
+  readonly lines?: number;
+  /** Set if the pane can be drawn as two halves side by side: the lines of the longer one. */
+  readonly halfLines?: number | undefined;
 };
 
 export type LayoutOptions = {
   readonly columns: number;
-  /** Height of the whole terminal, which determines the layout style. `lines` is the height left for panes. */
+  /** Height of the whole terminal. `lines` is the height left for panes. */
   readonly rows: number;
   readonly lines: number;
   /** From the top of the screen to the bottom. */
-  readonly needs: readonly PaneNeed[];
-  readonly focused: PaneId;
-  /** The pane that gets any lines left over. It is shown even if it is empty. */
+  readonly shapes: readonly PaneShape[];
+  /** The stream that gets the lines left over. It is the log if there is one. */
   readonly filler: PaneId;
+  /** False for a stack that is watched for its clusters, rather than for its application's log. */
+  readonly isOrdinary: boolean;
+  readonly focused: PaneId;
   readonly zoomed: boolean;
 };
 
-/** A request for `most` lines of content, which is refused unless `least` fit. 0 lines are a one-line summary. */
-type Claim = { readonly pane: PaneId; readonly least: number; readonly most: number };
+/** An open pane's lines of content, or a title line of its own, or one that it shares with its neighbour. */
+type Size = number | 'line' | 'shared';
 
-/** A heading and three rows. */
-const shortTableLines = 4;
-const logLines = { short: 3, useful: 5, comfortable: 12 };
-
-/**
- * Lists the panes' requests for lines, which are granted in this order until the screen is full. A pane appears several
- * times, asking for more each time. In general, problems come first, then services, clusters and the log.
- */
-function listClaims({ needs, focused, filler, lines }: LayoutOptions): readonly Claim[] {
-  const shown = needs.filter((need) => need.lines > 0 || [focused, filler, 'statements'].includes(need.pane));
-  const ofKind = (kind: PaneNeed['kind']) => shown.filter((need) => need.kind === kind);
-  const services = ofKind('services');
-  const clusters = ofKind('cluster');
-  const servers = ofKind('server');
-  const log = ofKind('log');
-  const others = ofKind('other');
-  const focus = shown.filter(({ pane }) => pane === focused);
-  const troubled = shown.filter(({ hasProblem }) => hasProblem);
-  const troubledClusters = clusters.filter(({ hasProblem }) => hasProblem);
-
-  // The four kinds of claim: the title line alone, all lines or none, up to a limit, and only the essential lines.
-  const summary = ({ pane }: PaneNeed): Claim => ({ pane, least: 0, most: 0 });
-  const whole = ({ pane, lines }: PaneNeed): Claim => ({ pane, least: lines, most: lines });
-  const upTo = (limit: number) => (need: PaneNeed) => {
-    // The statements pane ignores its row count, which changes often and is polled only while the pane is open.
-    const most = need.pane === 'statements' ? limit : Math.max(1, Math.min(limit, need.lines));
-    return { pane: need.pane, least: need.kind === 'log' ? 1 : Math.min(2, most), most };
-  };
-  const essential = (limit: number) => (need: PaneNeed) =>
-    upTo(Math.max(shortTableLines, Math.min(limit, need.essentialLines)))(need);
-  const halfScreen = Math.floor(lines / 2) - 2;
-  const hasClusters = clusters.length > 0;
-
-  return [
-    // First, open the focused pane, and show at least the titles of the panes that matter most.
-    focus.map(upTo(shortTableLines)),
-    [...troubled, ...services, ...clusters].map(summary),
-    focus
-      .filter(({ kind }) => kind !== 'services')
-      .map((need) => upTo(need.kind === 'other' ? halfScreen : lines)(need)),
-
-    // Then show the services and the members. With clusters, the services get at most a third of the screen at first,
-    // so that many applications cannot displace a cluster.
-    services.map(essential(hasClusters ? Math.floor(lines / 3) : lines)),
-    hasClusters ? servers.map(summary) : [],
-    hasClusters ? others.filter(({ pane }) => pane === 'timeline').map(summary) : [],
-    [...troubledClusters, ...clusters].map(whole),
-    services.map(essential(lines)),
-    hasClusters ? [] : log.map(upTo(2)),
-    servers.map(summary),
-    hasClusters ? services.map(whole) : [],
-
-    // Then let the log and the other panes with problems grow. Without a log, the remaining panes take its room.
-    log.map(upTo(hasClusters ? logLines.short : logLines.useful)),
-    troubled.filter(({ kind }) => kind !== 'cluster').map(upTo(shortTableLines)),
-    log.length === 0 ? [...servers.map(whole), ...others.map(upTo(2))] : log.map(upTo(logLines.useful)),
-    (hasClusters ? clusters : services).map(upTo(lines)),
-    others.filter(({ pane }) => pane !== 'statements').map(summary),
-    log.map(upTo(Math.max(halfScreen, logLines.comfortable))),
-
-    // Last, open the timeline and the activity panes.
-    others.map(upTo(shortTableLines)),
-    log.length === 0 ? others.map(upTo(halfScreen)) : [],
-  ].flat();
-}
+/** A heading and three rows, and on a tall terminal two more. */
+const countStreamLines = (rows: number): number => (rows >= 50 ? 6 : 4);
+const minFillerLines = 3;
+/** A pane that does not fit whole must have a heading and this many rows to be worth opening. */
+const minTableLines = 3;
+/** From this width on, two tables stand side by side. From the second on, the right one is wider, for Patroni's sake. */
+const minWidth = { pairs: 76, unevenPairs: 100 };
 
 /** Divides the screen among the panes. The bands fill it exactly, and the focused pane is always open. */
-export function layOutPanes(options: LayoutOptions): PaneLayout {
-  const { columns, lines, needs, focused, filler, zoomed } = options;
-  const frame = frameStyleFor(options);
-  if (zoomed) {
-    const slots = [{ pane: focused, lines, form: 'pane' } as const];
-    return { frame, bands: [{ columns: [{ width: columns, slots }] }], open: [focused] };
-  }
+export function layOutPanes(options: LayoutOptions): readonly LayoutBand[] {
+  const { columns, lines, shapes, filler, focused, zoomed } = options;
+  if (zoomed) return [{ lines, slots: [{ pane: focused, columns, form: 'open' }], hasDivider: false }];
 
-  const panes = needs.map(({ pane }) => pane);
-  const hasClusters = needs.some(({ kind }) => kind === 'cluster');
-  const room = new Room(arrangePanes(panes, columns, hasClusters), lines, frame);
-  for (const claim of listClaims(options)) room.grant(claim);
-  const open = panes.filter((pane) => room.isOpen(pane));
-
-  // An empty pane gives back the room that it has claimed. The filler, or else the focused pane, takes all that is
-  // left.
-  for (const { pane, lines } of needs) if (lines === 0 && pane !== focused && pane !== filler) room.release(pane);
-  for (const pane of [filler, focused]) room.grant({ pane, least: 1, most: lines });
-  return { frame, bands: room.toBands(), open };
+  const room = new Room(options);
+  showMembers(room, options);
+  shareRest(room, options);
+  const focus = shapes.find(({ pane }) => pane === focused);
+  if (focus !== undefined && focused !== filler) room.openForFocus(focus);
+  return room.toBands();
 }
 
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+const ofKind = ({ shapes }: LayoutOptions, ...kinds: PaneShape['kind'][]): readonly PaneShape[] =>
+  shapes.filter(({ kind }) => kinds.includes(kind));
 
-/** The heights that have been granted so far. A pane grows at no cost while the column beside it is taller. */
+/** Returns those of the named streams that the screen has, apart from the filler. */
+const findStreams = ({ shapes, filler }: LayoutOptions, ...ids: PaneId[]): readonly PaneShape[] =>
+  ids.flatMap((id) => shapes.filter(({ pane }) => pane === id && pane !== filler));
+
+/**
+ * Every service and every member is visible before anything else is. Services that cannot all be shown scroll, and then
+ * displace neither a cluster nor the last third of the screen.
+ */
+function showMembers(room: Room, options: LayoutOptions): void {
+  const services = ofKind(options, 'services');
+  const third = Math.floor(options.lines / 3);
+  const keep = minFillerLines + room.frameLines;
+  room.set(
+    [...ofKind(options, 'services', 'cluster', 'server'), ...findStreams(options, 'timeline', 'errors')],
+    'shared',
+  );
+  for (const shape of services) room.open(shape, { keep: 0, most: Math.max(minTableLines, third - room.frameLines) });
+  for (const shape of ofKind(options, 'cluster'))
+    room.open(shape, { keep, least: Math.min(room.linesOf(shape), third) });
+  for (const shape of services) {
+    room.open(shape, { keep: third });
+    room.open(shape, { keep, least: room.linesOf(shape) });
+  }
+}
+
+/** The log of an ordinary project keeps half of the terminal. What remains goes to the other panes, in this order. */
+function shareRest(room: Room, options: LayoutOptions): void {
+  const { rows, lines, filler, isOrdinary } = options;
+  const streams = (...ids: PaneId[]) => findStreams(options, ...ids);
+  const half = Math.ceil(rows / 2) + room.frameLines;
+  const isAboutLog = isOrdinary && filler === 'log';
+  const keep = isAboutLog ? half : Math.max(minFillerLines + room.frameLines, Math.floor(lines / 4));
+  if (!isAboutLog) for (const shape of ofKind(options, 'server')) room.open(shape, { keep });
+
+  const groups = [ofKind(options, 'cluster', 'server'), streams('timeline', 'errors')];
+  for (const group of isOrdinary ? groups.toReversed() : groups) room.giveOwnLines(group, keep);
+  room.giveOwnLines(streams('statements', 'clients'), keep);
+
+  if (isOrdinary) {
+    for (const shape of streams('statements', 'errors', 'clients', 'timeline'))
+      room.open(shape, { keep, least: room.linesOf(shape) });
+    return;
+  }
+  for (const shape of streams('timeline')) room.open(shape, { keep });
+  for (const shape of streams('errors')) room.open(shape, { keep: half });
+}
+
+type Row = { readonly panes: readonly PaneShape[]; readonly isOpen: boolean; readonly lines: number };
+
+/** The sizes of the panes so far. The filler has whatever they leave. */
 class Room {
-  readonly #bands: readonly Band[];
-  readonly #lines: number;
-  readonly #frameLines: number;
-  readonly #heights = new Map<PaneId, number>();
+  readonly frameLines: number;
+  readonly #options: LayoutOptions;
+  #sizes: ReadonlyMap<PaneId, Size> = new Map();
+  /** The pane that is open only for the focus. It has its rows to itself, so that no other pane changes its width. */
+  #borrower: PaneShape | null = null;
 
-  constructor(bands: readonly Band[], lines: number, frame: FrameStyle) {
-    this.#bands = bands;
-    this.#lines = lines;
-    this.#frameLines = frame === 'boxed' ? 2 : 1;
+  constructor(options: LayoutOptions) {
+    this.#options = options;
+    this.frameLines = frameStyleFor(options) === 'boxed' ? 2 : 1;
   }
 
-  /** Grants as much of the claim as fits, unless that is less than `least`. A pane never shrinks. */
-  grant({ pane, least, most }: Claim): void {
-    const band = this.#bands.find((columns) => columns.some(({ panes }) => panes.includes(pane))) ?? [];
-    const column = band.find(({ panes }) => panes.includes(pane))?.panes ?? [];
-    const otherBands = sum(this.#bands.filter((other) => other !== band).map((other) => this.#heightOfBand(other)));
-    const available = this.#lines - otherBands - this.#heightOf(column.filter((other) => other !== pane));
-
-    const toHeight = (content: number): number => (content === 0 ? 1 : content + this.#frameLines);
-    const height = Math.min(available, toHeight(most));
-    if (height >= toHeight(least) && height > this.#heightOf([pane])) this.#heights.set(pane, height);
+  /** The lines of content that a pane has when it is fully open. */
+  linesOf(shape: PaneShape): number {
+    return (this.#isHalved(shape) ? shape.halfLines : shape.lines) ?? countStreamLines(this.#options.rows);
   }
 
-  release(pane: PaneId): void {
-    this.#heights.delete(pane);
+  /** Changes the panes' size, unless that would leave the filler fewer than `keep` lines. */
+  set(shapes: readonly PaneShape[], size: Size, keep = -Infinity): boolean {
+    const before = this.#sizes;
+    this.#sizes = new Map([...before, ...shapes.map(({ pane }) => [pane, size] as const)]);
+    const fits = this.#countFillerLines() >= keep;
+    if (!fits) this.#sizes = before;
+    return fits;
   }
 
-  isOpen(pane: PaneId): boolean {
-    return this.#heightOf([pane]) > 1;
+  giveOwnLines(shapes: readonly PaneShape[], keep: number): void {
+    const closed = shapes.filter((shape) => this.#openLinesOf(shape) === 0);
+    this.set(closed, 'line', keep);
   }
 
-  /** Returns the result without the panes that got no room. A column that is alone in its band takes the full width. */
+  /** Opens a pane as far as it fits, but with at least `least` lines. A pane never shrinks. */
+  open(shape: PaneShape, limits: Readonly<{ keep: number; least?: number; most?: number }>): void {
+    const { keep, least = Math.min(minTableLines, this.linesOf(shape)), most = this.#options.lines } = limits;
+    const fewest = Math.max(least, this.#openLinesOf(shape) + 1);
+    for (let lines = Math.min(most, this.linesOf(shape)); lines >= fewest; lines -= 1)
+      if (this.set([shape], lines, keep)) return;
+  }
+
+  /** A closed pane that the user goes to borrows from the filler, and takes all of it if too little would remain. */
+  openForFocus(shape: PaneShape): void {
+    if (this.#openLinesOf(shape) > 0) return;
+
+    this.#borrower = shape;
+    this.set([shape], 1);
+    const all = 1 + this.#countFillerLines();
+    const wanted = shape.kind === 'stream' ? Math.max(this.linesOf(shape), Math.floor(all / 2)) : this.linesOf(shape);
+    this.set([shape], all - wanted > this.frameLines ? wanted : all);
+  }
+
   toBands(): readonly LayoutBand[] {
-    const bands: LayoutBand[] = [];
-    for (const band of this.#bands) {
-      const used = band.filter(({ panes }) => this.#heightOf(panes) > 0);
-      const hasDivider = used.length > 1 && this.#frameLines === 1;
-      const columns = used.map(({ width, panes }, index) => ({
-        width: used.length === 1 ? sum(band.map((column) => column.width)) : width - (hasDivider ? index : 0),
-        slots: this.#toSlots(panes, this.#heightOfBand(band)),
-      }));
-      if (columns.length > 0) bands.push({ columns, hasDivider });
-    }
-    return bands;
-  }
-
-  /** The last pane of a column takes the lines by which the column is shorter than its band. */
-  #toSlots(column: readonly PaneId[], height: number): readonly PaneSlot[] {
-    const panes = column.filter((pane) => this.#heights.has(pane));
-    return panes.map((pane) => {
-      const lines = this.#heightOf([pane]) + (pane === panes.at(-1) ? height - this.#heightOf(panes) : 0);
-      return { pane, lines, form: this.isOpen(pane) || lines >= this.#frameLines + 2 ? 'pane' : 'summary' };
+    const { columns } = this.#options;
+    return this.#listRows(this.#countFillerLines()).map(({ panes, isOpen, lines }) => {
+      const form = isOpen ? 'open' : 'line';
+      const parts = panes.flatMap((shape): Pick<PaneSlot, 'pane' | 'half'>[] =>
+        isOpen && this.#isHalved(shape) ? ([0, 1] as const).map((half) => ({ pane: shape.pane, half })) : [shape],
+      );
+      const hasDivider = parts.length > 1 && isOpen && this.frameLines === 1;
+      const left = Math.floor(columns * (columns < minWidth.unevenPairs ? 0.5 : 0.45));
+      const widths = parts.length === 1 ? [columns] : [left, columns - left - Number(hasDivider)];
+      const slots = parts.map(({ pane, half }, index): PaneSlot => {
+        return { pane, form, columns: widths[index] ?? columns, ...(half !== undefined && { half }) };
+      });
+      return { lines, slots, hasDivider };
     });
   }
 
-  #heightOf(panes: readonly PaneId[]): number {
-    return panes.reduce((total, pane) => total + (this.#heights.get(pane) ?? 0), 0);
+  #openLinesOf({ pane }: PaneShape): number {
+    const size = this.#sizes.get(pane);
+    return typeof size === 'number' ? size : 0;
   }
 
-  #heightOfBand(band: Band): number {
-    return Math.max(...band.map(({ panes }) => this.#heightOf(panes)));
+  #isHalved({ halfLines }: PaneShape): boolean {
+    return halfLines !== undefined && this.#options.columns >= minWidth.pairs;
+  }
+
+  #countFillerLines(): number {
+    return this.#listRows(0).reduce((left, { lines }) => left - lines, this.#options.lines);
+  }
+
+  /** Keeps the panes in their order, from left to right and then down, so that their keys read in order too. */
+  #listRows(fillerLines: number): readonly Row[] {
+    const { shapes, filler } = this.#options;
+    const rows: Row[] = [];
+    let awaited: string | null = null;
+    for (const shape of shapes) {
+      const size =
+        shape.pane === filler && fillerLines > 0 ? fillerLines - this.frameLines : this.#sizes.get(shape.pane);
+      if (size === undefined) continue;
+
+      const isOpen = typeof size === 'number';
+      const lines = isOpen ? size + this.frameLines : 1;
+      const pairing = this.#findPairing(shape, size);
+      const left: Row | undefined = pairing !== null && pairing === awaited ? rows.pop() : undefined;
+      rows.push({ panes: [...(left?.panes ?? []), shape], isOpen, lines: Math.max(lines, left?.lines ?? 0) });
+      awaited = left === undefined ? pairing : null;
+    }
+    return rows;
+  }
+
+  /** Two neighbours with the same result stand side by side. The log never does: terminals scroll only whole rows. */
+  #findPairing(shape: PaneShape, size: Size): string | null {
+    const isSystem = shape.kind === 'cluster' || shape.kind === 'server';
+    if (shape === this.#borrower) return null;
+    if (size === 'shared') return isSystem ? 'lines of systems' : 'lines of streams';
+    return isSystem && size !== 'line' && !this.#isHalved(shape) && this.#options.columns >= minWidth.pairs
+      ? 'tables'
+      : null;
   }
 }

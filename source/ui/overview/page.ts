@@ -1,81 +1,98 @@
-/**
- * Builds the contents of the overview's panes, and says how much room each needs. A *page* is the set of panes that are
- * shown together. A large stack has two: one for the members and the timeline, and one for the clients' activity.
- */
+/** Builds the contents of the overview's panes, and describes the stack's shape to the layout. */
 
 import { containError } from '../../base/internal-errors.ts';
 import { findWorstLevel } from '../../base/levels.ts';
 import { systemPanes } from '../../keys/panes.ts';
 import type { StackView } from '../../model/view.ts';
-import { narrowReportToCluster } from '../../stack/clusters.ts';
-import type { ListedError, PaneContent, PaneId, PaneOptions } from '../../systems/contract/pane.ts';
+import { isSmallStack, narrowReportToCluster } from '../../stack/clusters.ts';
+import {
+  type ListedError,
+  type PaneContent,
+  type PaneHeading,
+  type PaneId,
+  type PaneOptions,
+  wasStopped,
+} from '../../systems/contract/pane.ts';
 import { createTextFilter } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { isRecentError, readLiveActivity } from '../activity/error-list.ts';
+import { readLiveActivity } from '../activity/error-list.ts';
 import { undrawnText } from '../frame/Failures.tsx';
 import { countTableLines } from '../frame/rows.ts';
 import type { ModelPart, ScreenModel } from '../frame/screen.ts';
-import type { LayoutOptions, PaneNeed } from './layout.ts';
-import { type OverviewPane, paneById, panesInStack } from './panes.ts';
+import type { LayoutOptions, PaneShape } from './layout.ts';
+import { type OverviewPane, panesInStack } from './panes.ts';
 
 export type PagePane = { readonly pane: OverviewPane; readonly content: PaneContent | null };
 
 export type Page = Readonly<{
   panes: Map<PaneId, PagePane>;
-  layoutInput: Pick<LayoutOptions, 'needs' | 'focused' | 'filler'>;
+  layoutInput: Pick<LayoutOptions, 'shapes' | 'filler' | 'isOrdinary' | 'focused'>;
 }>;
 
-const logNeed: PaneNeed = { pane: 'log', kind: 'log', lines: Infinity, essentialLines: 0, hasProblem: false };
-
 export function buildPage(model: ScreenModel, errors: readonly ListedError[]): Page {
-  const { view, state, now } = model;
-  const shown = [...panesInStack(view, state.pane).shown];
+  const { view, state } = model;
+  const { shown } = panesInStack(view, state.pane);
   const has = (pane: PaneId): boolean => shown.some(({ id }) => id === pane);
   const focused = has(state.pane) ? state.pane : (shown[0]?.id ?? 'containers');
-  const hasRecentErrors = errors.some((error) => isRecentError(error, now));
-  // A large stack has its errors pane on a second page. Recent errors bring it to this page too, before the last pane.
-  if (!has('errors') && hasRecentErrors) shown.splice(-1, 0, paneById('errors'));
 
   const panes = new Map<PaneId, PagePane>();
-  const needs: PaneNeed[] = [];
+  const shapes: PaneShape[] = [];
   for (const pane of shown) {
     const content = view && buildContentOrStandIn(pane, model, view, errors);
     panes.set(pane.id, { pane, content });
-    // A filter searches the rows of the zoomed pane. All get room, so that the layout does not jump while the user types.
-    const unfiltered =
-      view !== null && state.filters[pane.id]
-        ? buildContentOrStandIn(pane, { ...model, state: { ...state, filters: {}, zoomed: true } }, view, errors)
-        : content;
-    const need = measureNeed(pane, unfiltered, view);
-    // The second page (clients, statements, errors) has no timeline. There, an empty pane gets a line to say so.
-    const lines = has('timeline') ? need.lines : Math.max(1, need.lines);
-    needs.push({ ...need, lines, hasProblem: pane.id === 'errors' ? hasRecentErrors : need.hasProblem });
+    if (pane.id === 'timeline' && has('containers') && hasLogPane(model)) shapes.push({ pane: 'log', kind: 'stream' });
+    shapes.push(...measureShape(pane, content, model));
   }
 
-  // The filler is the pane that gets the lines left over. It is the log if there is one, which goes below the members.
-  if (has('containers') && hasLogPane(model)) {
-    const firstOther = needs.findIndex(({ kind }) => kind === 'other');
-    return { panes, layoutInput: { needs: needs.toSpliced(firstOther, 0, logNeed), focused, filler: 'log' } };
-  }
-  // A replay has no statements, so the timeline is its filler if this page has one.
-  const fillsWithStatements = has('statements') && (!state.replay || !has('timeline'));
-  return { panes, layoutInput: { needs, focused, filler: fillsWithStatements ? 'statements' : 'timeline' } };
+  const isSmall = view !== null && isSmallStack(view.report);
+  const isOrdinary = isSmall || !shapes.some(({ kind }) => kind === 'cluster');
+  // A replay has neither logs nor statements.
+  const fallback = isSmall && !state.replay ? 'statements' : 'timeline';
+  const filler = shapes.some(({ pane }) => pane === 'log') ? 'log' : fallback;
+  return { panes, layoutInput: { shapes, filler, isOrdinary, focused } };
 }
 
 const isSystemPane = (pane: PaneId): boolean => systemPanes.some(({ id }) => id === pane);
 
-/** Removes the warning level and red text. While the stack starts, a missing leader or replica is not a failure. */
-function withoutAlarms(content: PaneContent): PaneContent {
-  const { facts, summaryFacts = facts, sections } = content;
+function measureShape(pane: OverviewPane, content: PaneContent | null, model: ScreenModel): readonly PaneShape[] {
+  const { view, state } = model;
+  const { id } = pane;
+  if (id === 'statements' && state.replay && state.pane !== id) return [];
+  if (id !== 'containers' && !isSystemPane(id)) return [{ pane: id, kind: 'stream' }];
+  // Before the first data, the stack's systems are not known.
+  if (content === null || view === null) return id === 'containers' ? [{ pane: id, kind: 'services' }] : [];
+
+  // A filter searches the rows of the zoomed pane. All get room, so that the layout does not jump while the user types.
+  const { sections, steadyLines, halves } = state.filters[id]
+    ? buildContentOrStandIn(pane, { ...model, state: { ...state, filters: {}, zoomed: true } }, view)
+    : content;
+  // An empty pane needs one line for its explanation.
+  const lines = Math.max(1, steadyLines ?? countTableLines(sections) + sections.length - 1);
+  if (id === 'containers') return [{ pane: id, kind: 'services', lines }];
+
+  const kind = sections.flatMap(({ keys }) => keys).length > 1 ? 'cluster' : 'server';
+  const halfLines = halves && Math.max(1, ...sections.map((section) => countTableLines([section])));
+  return [{ pane: id, kind, lines, halfLines }];
+}
+
+/** Removes the warning level and red text, and with `facts` also replaces what the titles say. */
+function withoutAlarms(content: PaneContent, facts?: Spans): PaneContent {
   const withoutRed = (spans: Spans): Spans => spans.map((part) => (part.style === 'bad' ? span(part.text) : part));
+  const calm = (heading: PaneHeading): PaneHeading => ({
+    ...heading,
+    level: 'ok',
+    facts: facts ?? withoutRed(heading.facts),
+  });
+  const { summaryFacts = content.facts, halves, sections } = content;
   return {
     ...content,
-    level: 'ok',
-    facts: withoutRed(facts),
-    summaryFacts: withoutRed(summaryFacts),
-    sections: sections.map((section) => ({
+    ...calm(content),
+    summaryFacts: facts ?? withoutRed(summaryFacts),
+    halves: halves && [calm(halves[0]), calm(halves[1])],
+    sections: sections.map(({ caption, ...section }) => ({
       ...section,
+      ...(caption && { caption: withoutRed(caption) }),
       row: (index, columns) => withoutRed(section.row(index, columns)),
     })),
   };
@@ -90,50 +107,27 @@ export const undrawnContent: PaneContent = {
   emptyMessage: `this pane ${undrawnText}`,
 };
 
-/** Like `buildPaneContent`, but survives an internal error, and shows no alarms during a start that the user began. */
-const buildContentOrStandIn: typeof buildPaneContent = (pane, model, ...rest) => {
-  const content = containError(`draw the ${pane.id} pane`, () => buildPaneContent(pane, model, ...rest));
-  if (content == null) return undrawnContent;
-  return isSystemPane(pane.id) && model.start != null ? withoutAlarms(content) : content;
-};
+/**
+ * Like `buildPaneContent`, but survives an internal error. A missing leader or replica is no alarm while the user
+ * starts the stack, or if all members of the system were stopped.
+ */
+const buildContentOrStandIn: typeof buildPaneContent = (pane, model, view, errors) =>
+  containError(`draw the ${pane.id} pane`, () => {
+    const content = buildPaneContent(pane, model, view, errors);
+    if (!isSystemPane(pane.id)) return content;
+    if (model.start != null) return withoutAlarms(content);
+    return isSystemStopped(pane.id, view) ? withoutAlarms(content, [span('stopped', 'faint')]) : content;
+  }) ?? undrawnContent;
+
+function isSystemStopped(system: PaneId, { report }: StackView): boolean {
+  const members = report.containers.filter(({ role, isNotStarted }) => role === system && !isNotStarted);
+  return members.length > 0 && members.every((row) => wasStopped(row, report));
+}
 
 function hasLogPane({ view, state, services }: ScreenModel): boolean {
   if (services == null || state.isByAddress) return false;
   if (view === null) return true;
   return view.report.containers.length > 0 && !view.snapshot.engine.lacks?.includes('logs');
-}
-
-function measureNeed(
-  { id, typicalLines }: OverviewPane,
-  content: PaneContent | null,
-  view: StackView | null,
-): PaneNeed {
-  if (content === null || view === null) {
-    // The stack's systems are not known yet, so only the containers pane gets room.
-    const lines = id === 'containers' ? typicalLines : 0;
-    return { pane: id, kind: classifyPane(id, 0), lines, essentialLines: lines, hasProblem: false };
-  }
-
-  const { sections, level, essentialRows = 0 } = content;
-  const rowCount = sections.reduce((sum, { keys }) => sum + keys.length, 0);
-  const kind = classifyPane(id, rowCount);
-  // An empty pane of containers or members needs one line for its explanation.
-  const emptyLines = kind === 'other' ? 0 : 1;
-  const gapLines = sections.length - 1;
-  const hasOpenIncident = view.incidents.some(({ to }) => to === null);
-  return {
-    pane: id,
-    kind,
-    lines: rowCount === 0 ? emptyLines : countTableLines(sections) + gapLines,
-    essentialLines: essentialRows + 1, // with the heading
-    hasProblem: id === 'timeline' ? hasOpenIncident : level !== 'ok',
-  };
-}
-
-function classifyPane(pane: PaneId, rowCount: number): PaneNeed['kind'] {
-  if (pane === 'containers') return 'services';
-  if (!isSystemPane(pane)) return 'other';
-  return rowCount > 1 ? 'cluster' : 'server';
 }
 
 /** Returns a pane's content with its filter and sort order applied. */
@@ -152,7 +146,7 @@ export function buildPaneContent(
     showStopped: state.showStopped,
     isZoomed: state.zoomed,
     isFocused: state.pane === pane.id,
-    selected: state.selected[pane.id],
+    selected: state.placedIn[pane.id] && state.selected[pane.id],
     errors,
     findHost: model.services?.findHost,
     isStarting: model.start != null,

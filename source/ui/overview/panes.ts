@@ -1,10 +1,11 @@
 /** Lists the overview's panes, and decides which panes and which keys apply to the current stack. */
 import { isApplication } from '../../base/topology.ts';
-import { isOptionalPane, systemPanes, timelinePaneNumber } from '../../keys/panes.ts';
+import { isOptionalPane, systemPanes } from '../../keys/panes.ts';
 import type { KeyBinding } from '../../keys/types.ts';
 import type { StackView } from '../../model/view.ts';
 import { hasDatabase, isSmallStack } from '../../stack/clusters.ts';
 import type { Pane, PaneId } from '../../systems/contract/pane.ts';
+import { explainNoErrors } from '../activity/error-list.ts';
 import { containersPane } from './containers.ts';
 import { timelinePane } from './timeline.ts';
 
@@ -15,7 +16,8 @@ export type OverviewPane = Pane & { readonly id: PaneId; readonly label: string 
 export const isActivityPane = (pane: PaneId): boolean =>
   pane === 'clients' || pane === 'statements' || pane === 'errors';
 
-const timeline: OverviewPane = { ...timelinePane, id: 'timeline', label: String(timelinePaneNumber) };
+/** Like the log, it shows the key that opens it in full. Its digit would be out of order below the optional panes. */
+const timeline: OverviewPane = { ...timelinePane, id: 'timeline', label: 'v' };
 
 const memberPanes: readonly OverviewPane[] = [
   { ...containersPane, id: 'containers', label: '1' },
@@ -24,51 +26,44 @@ const memberPanes: readonly OverviewPane[] = [
 
 /** The contents of the activity panes are loaded after the first frame. */
 const unloadedPane: Omit<Pane, 'title'> = {
-  typicalLines: 1,
   present: hasDatabase,
   content: () => ({ level: 'ok', facts: [], sections: [], emptyMessage: 'loading …' }),
 };
 
-const activityPanes: readonly OverviewPane[] = [
-  { ...unloadedPane, title: 'Clients', id: 'clients', label: 'c' },
-  { ...unloadedPane, title: 'Statements', id: 'statements', label: 'b' },
-  {
-    ...unloadedPane,
-    title: 'Errors',
-    id: 'errors',
-    label: 'w',
-    present: (report) => hasDatabase(report) || report.containers.some(isApplication),
-  },
-];
+const statements: OverviewPane = { ...unloadedPane, title: 'Statements', id: 'statements', label: 'b' };
+const clients: OverviewPane = { ...unloadedPane, title: 'Clients', id: 'clients', label: 'c' };
+const errors: OverviewPane = {
+  title: 'Errors',
+  id: 'errors',
+  label: 'w',
+  present: (report) => hasDatabase(report) || report.containers.some(isApplication),
+  // It is always on the screen, and usually empty. Then the first frame need not wait for its code.
+  content: (view, options) => ({
+    ...unloadedPane.content(view, options),
+    ...(!options.errors?.length && { emptyMessage: explainNoErrors(view) }),
+  }),
+};
 
-/** The order below the log pane. Panes that are often empty come first, so that the others keep their places. */
-const activityPanesBelowLog = activityPanes.toReversed();
-
-const panes = [...memberPanes, ...activityPanes, timeline];
-
-type Pages = Readonly<Record<'shown' | 'other', readonly OverviewPane[]>>;
+/** In the order of their keys, which is also their order on the screen. */
+const panes = [...memberPanes, statements, clients, timeline, errors];
 
 /**
- * Returns the panes of the page with the focus, from the top of the screen to the bottom, and those of the other page.
- * Before the first data arrives, returns the default panes.
+ * Returns the stack's panes, from the top of the screen to the bottom. A large stack shows its statements and clients
+ * only while one of them has the focus, because polling them costs every member. Until then they are the `other` panes.
  */
-export function panesInStack(view: StackView | null, focused: PaneId): Pages {
-  const members = memberPanes.filter((pane) =>
-    view === null ? !isOptionalPane({ number: Number(pane.label) }) : pane.present(view.report),
-  );
-  // The activity panes of a small stack fit on the first page.
-  if (view !== null && isSmallStack(view.report)) {
-    const activity = view.report.containers.length > 0 ? activityPanesBelowLog : activityPanes;
-    return { shown: [...members, ...activity, timeline], other: [] };
+export function panesInStack(
+  view: StackView | null,
+  focused: PaneId,
+): Readonly<Record<'shown' | 'other', readonly OverviewPane[]>> {
+  if (view === null) {
+    const defaults = memberPanes.filter(({ label }) => !isOptionalPane({ number: Number(label) }));
+    return { shown: [...defaults, timeline], other: [] };
   }
 
-  const secondPage = activityPanes.filter((pane) => view !== null && pane.present(view.report));
-  // Without a database, the errors are the only activity, and need no page of their own.
-  if (secondPage.length === 1) return { shown: [...members, ...secondPage, timeline], other: [] };
-  const firstPage = [...members, timeline];
-  return isActivityPane(focused) && secondPage.length > 0
-    ? { shown: secondPage, other: firstPage }
-    : { shown: firstPage, other: secondPage };
+  const present = panes.filter((pane) => pane.present(view.report));
+  const showsAll = isSmallStack(view.report) || focused === statements.id || focused === clients.id;
+  const other = showsAll ? [] : present.filter((pane) => pane === statements || pane === clients);
+  return { shown: present.filter((pane) => !other.includes(pane)), other };
 }
 
 export function paneById(id: PaneId): OverviewPane {

@@ -1,4 +1,10 @@
-import { eventAttributionSuffix, type StackEvent, sortEventsByTime } from '../../base/events.ts';
+import {
+  type EventCode,
+  eventAttributionSuffix,
+  initiatorOf,
+  type StackEvent,
+  sortEventsByTime,
+} from '../../base/events.ts';
 import { formatPreciseDuration, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { Incident } from '../../model/incident.ts';
 import type { StackView } from '../../model/view.ts';
@@ -10,24 +16,67 @@ import { padToWidth, sanitizeText } from '../../text/text.ts';
 
 export const timelinePane: Pane = {
   title: 'Timeline',
-  typicalLines: 1,
   present: () => true,
   content(view, { filter }) {
-    const events = applyFilter(filter, sortEventsByTime(view.events), eventSearchText);
+    const events = applyFilter(filter, listStackChanges(view.events), eventSearchText);
     const open = view.incidents.filter(({ to }) => to === null).length;
     return {
       level: 'ok',
       facts: [
         ...(open === 0 ? [] : [span(plural(open, 'open incident'), 'strong')]),
-        ...(view.events.length === 0 ? [] : [span(plural(view.events.length, 'event'), 'faint')]),
         ...explainEventMarks(view).map((text) => span(text, 'faint')),
       ],
-      summaryFacts: events.slice(-1).map(({ at, text }) => span(`${formatTimeOfDay(at)} ${sanitizeText(text)}`)),
+      summaryFacts: events.slice(-1).map(summariseEvent),
       sections: [eventSection(events, view.incidents)],
-      emptyMessage: view.events.length === 0 ? 'no events since paws-top started' : 'no event matches',
+      emptyMessage:
+        listStackChanges(view.events).length === 0 ? 'no events since paws-top started' : 'no event matches',
     };
   },
 };
+
+const summariseEvent = (event: StackEvent): TextSpan =>
+  span(`${formatTimeOfDay(event.at)} ${sanitizeText(event.text)}`, isFromBeforeStart(event) ? 'faint' : 'plain');
+
+/** What paws-top itself did along the way. Only the list of all events has these. */
+const bookkeepingCodes: readonly EventCode[] = ['monitor.started', 'action.command', 'action.step', 'action.ended'];
+
+/** A verdict that follows from an ordinary start or stop says nothing that the containers' events do not. */
+const isBookkeeping = ({ code, isExpected }: StackEvent): boolean => isExpected || bookkeepingCodes.includes(code);
+
+const changesCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
+const listStackChanges = (events: readonly StackEvent[]): readonly StackEvent[] =>
+  changesCache.getOrInsertComputed(events, () => listShownEvents(events).filter((event) => !isBookkeeping(event)));
+
+const shownCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
+
+/** Returns the events in time order, as the screen words and marks them. What is stored and printed stays as it is. */
+export const listShownEvents = (events: readonly StackEvent[]): readonly StackEvent[] =>
+  shownCache.getOrInsertComputed(events, () => {
+    const projectStops = events.filter(({ code }) => code === 'monitor.project-stopped');
+    return sortEventsByTime(events).map((event) =>
+      rewordAction(isRequestedStop(event, projectStops) ? { ...event, level: 'info' } : event),
+    );
+  });
+
+const exitCodes: readonly EventCode[] = ['container.killed', 'container.failed', 'container.missing'];
+
+/** A program that is told to stop may exit with any code, or outlast its grace period and be killed. */
+function isRequestedStop({ code, at, by }: StackEvent, projectStops: readonly StackEvent[]): boolean {
+  if (code === 'container.stopped') return true;
+  if (!exitCodes.includes(code)) return false;
+  // A crash during an action is attributed to the action too, so an error's exit stays a fault there.
+  if (initiatorOf(by) === 'action' && code !== 'container.failed') return true;
+  return projectStops.some((stop) => (stop.stoppingSince ?? stop.at) <= at && at <= stop.at);
+}
+
+/** An action's events begin with its title, such as `restart web`. Its result says the same in better words. */
+function rewordAction(event: StackEvent): StackEvent {
+  const { code, text, ends, by } = event;
+  if (code === 'action.started') return { ...event, level: 'info', by: null, text: `requested: ${text}` };
+  if (code === 'action.ended') return { ...event, text: `no longer running: ${ends}` };
+  if (code === 'action.finished') return { ...event, text: text.replace(`${ends}: `, '') };
+  return by === null ? event : { ...event, by: by.replace(/^action /, 'during ') };
+}
 
 const isFromBeforeStart = ({ id }: StackEvent): boolean => id < 0;
 

@@ -1,7 +1,7 @@
 import { useMemo } from 'react';
 import { containError } from '../../base/internal-errors.ts';
 import type { PaneContent, PaneId } from '../../systems/contract/pane.ts';
-import { frameInnerSize } from '../../text/box.ts';
+import { type FrameStyle, frameInnerSize } from '../../text/box.ts';
 import type { TableSection } from '../../text/table.ts';
 import { listErrors } from '../activity/error-list.ts';
 import type { AreaSize } from '../components/Area.tsx';
@@ -10,14 +10,13 @@ import { countTableLines } from '../frame/rows.ts';
 import type { ScreenModel } from '../frame/screen.ts';
 import { type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
 import type { LogPaneProps } from './LogPane.tsx';
-import { type LayoutBand, layOutPanes, type PaneLayout } from './layout.ts';
+import { frameStyleFor, type LayoutBand, layOutPanes, type PaneSlot } from './layout.ts';
 import { buildPage, type Page, undrawnContent } from './page.ts';
-import { isActivityPane } from './panes.ts';
 import { selectSummary, selectVisibleRows, type TablePaneProps } from './TablePane.tsx';
 
 export type OverviewProps = {
   readonly bands: readonly LayoutBand[];
-  readonly panes: Readonly<Record<PaneId, TablePaneProps>>;
+  readonly panes: ReadonlyMap<PaneSlot, TablePaneProps>;
   readonly log: LogPaneProps;
   readonly keyLayout: Partial<ScreenLayout>;
 };
@@ -29,23 +28,27 @@ export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean
   const page = usePage(model, isShown && (view !== null || !state.isByAddress));
   const options = page && { ...body, ...page.layoutInput, rows, zoomed: state.zoomed };
   // biome-ignore lint/correctness/useExhaustiveDependencies: each poll brings new contents, but rarely other sizes
-  const layout = useMemo(() => options && layOutPanes(options), [JSON.stringify(options)]);
+  const bands = useMemo(() => options && layOutPanes(options), [JSON.stringify(options)]);
   // biome-ignore lint/correctness/useExhaustiveDependencies: the selection and the filters are inputs of the page
-  const placed = useMemo(() => page && layout && placePanes(page, layout, state), [page, layout, state.marks]);
-  if (page === null || layout === null || placed === null) return null;
+  const placed = useMemo(
+    () => page && bands && placePanes(page, bands, frameStyleFor(model), state),
+    [page, bands, state.marks],
+  );
+  if (bands === null || placed === null) return null;
 
-  const { panes, focus, hasLog } = placed;
+  const { panes, focus } = placed;
+  const has = (pane: PaneId): boolean => bands.some(({ slots }) => slots.some((slot) => slot.pane === pane));
   const container = chooseLogContainer(model, focus.keys);
-  const containerRows = panes.containers?.form === 'collapsed' ? undefined : panes.containers?.rows;
+  const containerRows = panes.values().find(({ id }) => id === 'containers')?.rows;
   return {
-    bands: layout.bands,
+    bands,
     panes,
     log: { container, view, state, logFeed: model.logFeed },
     keyLayout: {
       ...focus,
       containers: containerRows?.map(({ key }) => key).filter((key) => key !== null) ?? null,
-      showsActivity: isActivityPane(page.layoutInput.focused) || layout.open.includes('statements'),
-      logContainer: hasLog ? container : undefined,
+      showsActivity: has('statements') || has('clients') || state.pane === 'errors',
+      logContainer: has('log') ? container : undefined,
     },
   };
 }
@@ -53,7 +56,7 @@ export function useOverview(model: ScreenModel, body: AreaSize, isShown: boolean
 /** Builds the panes' contents. They are memoized, so that a key press in a dialog does not render the tables again. */
 function usePage(model: ScreenModel, isShown: boolean): Page | null {
   const { view, now, sessions, activityContents } = model;
-  const { pane, filters, sorts, selected, showStopped, zoomed, past } = model.state;
+  const { pane, filters, sorts, selected, placedIn, showStopped, zoomed, past } = model.state;
   const errors = isShown ? (containError('draw the errors pane', () => listErrors(model)) ?? []) : [];
   const errorCounts = errors.map(({ key, count }) => `${key} ${count}`).join();
   const isStarting = model.start != null;
@@ -73,6 +76,7 @@ function usePage(model: ScreenModel, isShown: boolean): Page | null {
       filters,
       sorts,
       selected,
+      placedIn,
       showStopped,
       zoomed,
       past,
@@ -92,36 +96,51 @@ function chooseLogContainer(model: ScreenModel, keys: readonly string[]): string
 }
 
 /** Returns what each pane shows in its slot, and what the keys need to know about the focused one. */
-function placePanes(page: Page, { bands, frame }: PaneLayout, state: UiState) {
-  const panes: Record<PaneId, TablePaneProps> = {};
-  let focus: Pick<ScreenLayout, 'keys' | 'sortable' | 'page'> = { keys: [], sortable: [], page: 1 };
-  const columns = bands.flatMap((band) => band.columns);
-  const slots = columns.flatMap(({ width, slots }) => slots.map((slot) => ({ ...slot, columns: width })));
-  for (const slot of slots) {
-    const entry = page.panes.get(slot.pane);
-    if (entry === undefined) continue; // the log pane has no entry, because it is not a table
+function placePanes(page: Page, bands: readonly LayoutBand[], frame: FrameStyle, state: UiState) {
+  const panes = new Map<PaneSlot, TablePaneProps>();
+  let focus: ReturnType<typeof describeFocus> = { keys: [], failingKeys: [], sortable: [], page: 1 };
+  const nameColumns = measureNames(page, bands);
+  for (const band of bands) {
+    for (const slot of band.slots) {
+      const entry = page.panes.get(slot.pane);
+      if (entry === undefined) continue; // the log pane has no entry, because it is not a table
 
-    const { lines } = frameInnerSize(frame, 0, slot.lines);
-    const { pane } = entry;
-    const task = `draw the ${pane.id} pane`;
-    const content = entry.content && (containError(task, () => fitContent(entry.content, lines)) ?? undrawnContent);
-    const isFocused = pane.id === page.layoutInput.focused;
-    if (isFocused) focus = describeFocus(content?.sections ?? [], lines);
+      const { lines } = frameInnerSize(frame, 0, band.lines);
+      const { pane } = entry;
+      const task = `draw the ${pane.id} pane`;
+      const content = entry.content && (containError(task, () => fitContent(entry.content, lines)) ?? undrawnContent);
+      const isFocused = pane.id === page.layoutInput.focused;
+      if (isFocused) focus = describeFocus(content?.sections ?? [], lines);
 
-    const selectedKey = isFocused ? selectedRowKey(state, focus.keys) : undefined;
-    const shown = {
-      pane,
-      content,
-      isFocused,
-      selectedKey,
-      marks: state.marks[pane.id],
-      filter: state.filters[pane.id],
-    };
-    const select = (paneState: typeof shown): TablePaneProps =>
-      slot.form === 'summary' ? selectSummary(paneState, slot.columns) : selectVisibleRows(paneState, slot, frame);
-    panes[pane.id] = containError(task, () => select(shown)) ?? select({ ...shown, content: undrawnContent });
+      const shown = {
+        pane,
+        content: content && selectHalf(content, slot.half),
+        isFocused,
+        selectedKey: isFocused ? selectedRowKey(state, focus.keys) : undefined,
+        marks: state.marks[pane.id],
+        filter: state.filters[pane.id],
+      };
+      const select = (paneState: typeof shown): TablePaneProps =>
+        slot.form === 'line'
+          ? selectSummary(paneState, slot.columns, band.slots.length === 1 ? nameColumns : 0)
+          : selectVisibleRows(paneState, { columns: slot.columns, lines: band.lines }, frame);
+      panes.set(slot, containError(task, () => select(shown)) ?? select({ ...shown, content: undrawnContent }));
+    }
   }
-  return { panes, focus, hasLog: slots.some(({ pane }) => pane === 'log') };
+  return { panes, focus };
+}
+
+/** Returns the longest name among the panes that are one whole line, so that their facts can begin in one column. */
+function measureNames({ panes }: Page, bands: readonly LayoutBand[]): number {
+  const lines = bands.flatMap(({ slots }) => slots.filter(({ form }) => form === 'line' && slots.length === 1));
+  const entries = lines.map(({ pane }) => panes.get(pane));
+  return Math.max(0, ...entries.map((entry) => (entry?.content?.title ?? entry?.pane.title ?? '').length));
+}
+
+function selectHalf(content: PaneContent, half: PaneSlot['half']): PaneContent {
+  if (half === undefined) return content;
+  const sections = content.sections.filter(({ caption }) => (caption === undefined) === (half === 0));
+  return { ...content, ...content.halves?.[half], sections };
 }
 
 /** Uses the pane's compact form, with its most important rows first, if not all rows fit. */
@@ -134,5 +153,6 @@ function fitContent(content: PaneContent | null, lines: number): PaneContent | n
 function describeFocus(sections: readonly TableSection[], lines: number) {
   const all = sections.flatMap((section) => section.sortable);
   const sortable = all.filter((entry, index) => all.findIndex(({ column }) => column === entry.column) === index);
-  return { keys: sections.flatMap(({ keys }) => keys), sortable, page: Math.max(1, lines - 1) };
+  const failingKeys = sections.flatMap((section) => section.failingKeys ?? []);
+  return { keys: sections.flatMap(({ keys }) => keys), failingKeys, sortable, page: Math.max(1, lines - 1) };
 }

@@ -76,7 +76,7 @@ test('promtool finds no problems in the configuration, rules and metrics', async
 test('a verdict reason on the screen links to its graph', async () => {
   const screen = openTerminal({ args: projectArgs });
   onTestFinished(screen.close);
-  await screen.waitFor(/watching/, 30_000);
+  await screen.waitFor(/● OK/, 30_000);
   await injectFaultForTest('kill', 'sentinel3');
   const link = await eventually(
     () => /\x1b\]8;;(http[^\x07]+)\x07 ?sentinel3/.exec(screen.sent())?.[1] ?? null,
@@ -158,7 +158,7 @@ test('the Take down action in the UI also stops the observe stack, so that the n
   await upObserved('minimal');
   const screen = openTerminal({ args: projectArgs });
   onTestFinished(screen.close);
-  await screen.waitFor(/watching/, 30_000);
+  await screen.waitFor(/● OK/, 30_000);
   screen.press(':');
   await screen.waitFor(/Enter confirm/);
   screen.press('take down');

@@ -30,7 +30,7 @@ afterAll(() => laptop?.end());
 test("npm start reaches OK, a leader kill passes, and the user's servers are left alone", { timeout }, async () => {
   const screen = laptop.openTerminal('umask 077; cd paws-top; exec npm start');
   onTestFinished(screen.close);
-  await screen.waitFor((text) => /\bOK\b/.test(text) && /watching/.test(text), timeout);
+  await screen.waitFor((text) => /\bOK\b/.test(text) && / 13 running /.test(text), timeout);
   screen.press('q');
   expect((await screen.exit).code).toBe(0);
 

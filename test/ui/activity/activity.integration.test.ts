@@ -134,7 +134,7 @@ describe('PostgreSQL with pg_stat_statements, by address', () => {
     const owner = openScreen(addressOf('postgres', 'postgres'));
     const guest = openScreen(addressOf('guest'));
 
-    await guest.waitFor(/shop on 127\.0\.0\.1[\s\S]*pgbench .* 4 │[\s\S]*\(hidden statements of postgres@shop\)/);
+    await guest.waitFor(/shop on 127\.0\.0\.1[\s\S]*\(hidden statements of postgres@shop\)[\s\S]*pgbench .* 4 │/);
     await guest.waitFor(/primary +running +\d+ +\S+ +([5-9]|\d\d) .* \d{3} +│/);
     await owner.waitFor((screen) => {
       const shown = Number(/FROM pgbench_accounts WHERE aid = \? +(\d+) /.exec(screen)?.[1]);

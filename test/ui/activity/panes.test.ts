@@ -15,10 +15,10 @@ test('a large stack has the activity panes one key away, and polls for them only
   const screen = await openScreen({ sessions });
   expect(sessions.watch).not.toHaveBeenCalled();
   screen.type('b');
-  await screen.until(/c Clients[\s\S]*b Statements[\s\S]*w Errors/);
+  await screen.until(/b Statements[\s\S]*c Clients[\s\S]*w Errors/);
   await expect.poll(() => sessions.watch).toHaveBeenCalledOnce();
   screen.type('\x1b');
-  await screen.until(/1 Containers/);
+  await screen.until((text) => !text.includes('b Statements'));
   await expect.poll(() => leave).toHaveBeenCalledOnce();
 });
 

@@ -41,7 +41,7 @@ test('a poll renders only the panes that it changes', () => {
     drawScreen({ ...features, ...flags, view, state: initialUiState, columns: 120, rows: 40, now, theme });
     return edges.flatMap(({ mock }) => mock.calls).filter(([painted]) => painted === '╭').length;
   }
-  expect(['an event', 'an event', 'another event'].map(countRenderedPanes)).toEqual([5, 0, 1]);
+  expect(['an event', 'an event', 'another event'].map(countRenderedPanes)).toEqual([6, 0, 1]);
 });
 
 test("with a writer, Ink only places the rows, and the canvas puts them beside Ink's text", () => {

@@ -1,119 +1,103 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type LayoutOptions, layOutPanes, type PaneNeed } from '../../../source/ui/overview/layout.ts';
+import { type LayoutOptions, layOutPanes, type PaneShape } from '../../../source/ui/overview/layout.ts';
 
-const need = (pane: string, kind: PaneNeed['kind'], lines: number, more: Partial<PaneNeed> = {}): PaneNeed => ({
-  pane,
-  kind,
-  lines,
-  essentialLines: lines,
-  hasProblem: false,
-  ...more,
-});
-const log = need('log', 'log', Infinity);
 const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
+const streams = (...panes: string[]) => panes.map((pane): PaneShape => ({ pane, kind: 'stream' }));
 
-function measure(columns: number, rows: number, needs: readonly PaneNeed[]): Record<string, number> {
-  const { bands } = layOutPanes({
-    columns,
-    rows,
-    lines: rows - 2,
-    needs,
-    focused: 'containers',
-    filler: 'log',
-    zoomed: false,
-  });
-  const slots = bands.flatMap((band) => band.columns.flatMap((column) => column.slots));
-  return Object.fromEntries(slots.map(({ pane, lines }) => [pane, lines]));
+/** Returns each band as its panes and its height. */
+function describeBands(columns: number, rows: number, shapes: readonly PaneShape[], focused = 'containers'): string[] {
+  const isOrdinary = shapes.every(({ kind }) => kind !== 'cluster');
+  const options = { columns, rows, lines: rows - 3, shapes, filler: 'log', isOrdinary, focused, zoomed: false };
+  return layOutPanes(options).map(({ slots, lines }) => `${slots.map(({ pane }) => pane).join(' ')} ${lines}`);
 }
 
-const project = (services: number, statements = 0) => [
-  need('containers', 'services', services + 1),
-  need('redis', 'server', 2),
-  need('postgres', 'server', 2),
-  log,
-  need('errors', 'other', 0),
-  need('statements', 'other', statements),
-  need('clients', 'other', 9),
-  need('timeline', 'other', 300),
+const project = (services: number): readonly PaneShape[] => [
+  { pane: 'containers', kind: 'services', lines: services + 1 },
+  { pane: 'redis', kind: 'server', lines: 2 },
+  { pane: 'postgres', kind: 'server', lines: 2 },
+  ...streams('statements', 'clients', 'log', 'timeline', 'errors'),
 ];
 
-const clusters = (containers: number) => [
-  need('containers', 'services', containers + 1, { essentialLines: 2 }),
-  need('etcd', 'cluster', 4),
-  need('patroni', 'cluster', 4),
-  need('redis', 'cluster', 9),
-  log,
-  need('timeline', 'other', 300),
+const clusters = (applications: number): readonly PaneShape[] => [
+  { pane: 'containers', kind: 'services', lines: applications + 1 },
+  { pane: 'etcd', kind: 'cluster', lines: 4 },
+  { pane: 'patroni', kind: 'cluster', lines: 4 },
+  { pane: 'redis', kind: 'cluster', lines: 9, halfLines: 4 },
+  ...streams('log', 'timeline', 'errors'),
 ];
 
-test('every service is shown, a single server takes one line, and an empty pane none', () => {
-  expect(measure(80, 24, project(5))).toEqual({
-    containers: 7,
-    redis: 1,
-    postgres: 1,
-    log: 11,
-    clients: 1,
-    timeline: 1,
-  });
-  expect(measure(120, 40, project(15))).toMatchObject({ containers: 18, log: 16 });
-});
-
-test('a highly available stack keeps its panes', () => {
-  expect(measure(80, 24, clusters(13))).toMatchObject({ etcd: 5, patroni: 5, redis: 10, log: 6 });
-  expect(measure(120, 40, clusters(13))).toMatchObject({ containers: 16, etcd: 6, patroni: 6, redis: 12 });
-  const manyApplications = clusters(300).with(0, need('containers', 'services', 301));
-  expect(measure(120, 40, manyApplications)).toMatchObject({ etcd: 6, patroni: 6, redis: 12, timeline: 1 });
-});
-
-test('statements that come and go take their room from the log alone', () => {
-  for (let rows = 15; rows <= 60; rows += 1) {
-    const { log, ...others } = measure(120, rows, project(5));
-    expect(measure(120, rows, project(5, 30))).toMatchObject(others);
+test.each([
+  [80, 24, 5],
+  [120, 40, 12],
+  [200, 60, 20],
+])('at %i×%i, up to %i services are all shown, and leave half of the rows to the log', (columns, rows, most) => {
+  for (let services = 1; services <= most; services += 1) {
+    const bands = describeBands(columns, rows, project(services));
+    expect(bands[0]).toBe(`containers ${services + (rows < 32 ? 2 : 3)}`);
+    expect(Number(bands.find((band) => band.startsWith('log'))?.slice('log'.length))).toBeGreaterThanOrEqual(rows / 2);
   }
 });
 
-const anyNeed = (pane: string, kinds: readonly PaneNeed['kind'][], min: number) =>
+test('services come before the log if all fit, and otherwise scroll above a third of the screen', () => {
+  expect(describeBands(80, 24, project(13))).toEqual([
+    'containers 15',
+    'redis postgres 1',
+    'log 4',
+    'timeline errors 1',
+  ]);
+  expect(describeBands(80, 24, project(60))).toEqual([
+    'containers 12',
+    'redis postgres 1',
+    'log 7',
+    'timeline errors 1',
+  ]);
+});
+
+test('a highly available stack keeps its panes, also beside many applications', () => {
+  const members = ['etcd patroni 6', 'redis redis 6'];
+  expect(describeBands(120, 40, clusters(1))).toEqual(['containers 4', ...members, 'log 14', 'timeline 6', 'errors 1']);
+  expect(describeBands(120, 40, clusters(300)).slice(1, 3)).toEqual(members);
+  expect(describeBands(80, 24, clusters(1)).slice(1, 3)).toEqual(['etcd patroni 5', 'redis redis 5']);
+});
+
+test('a closed pane opens in its place when it has the focus, and only the log pays for that', () => {
+  const closed = describeBands(120, 40, project(3));
+  const opened = closed.with(1, 'redis 4').with(closed.indexOf('log 25'), 'log 22');
+  expect(describeBands(120, 40, project(3), 'redis')).toEqual(opened);
+});
+
+const anyTable = (pane: string, kinds: readonly PaneShape['kind'][]) =>
   fc
-    .tuple(fc.constantFrom(...kinds), fc.integer({ min, max: 70 }), fc.boolean())
-    .map(([kind, lines, hasProblem]) => need(pane, kind, lines, { hasProblem }));
-const anyNeeds = fc
-  .tuple(
-    anyNeed('containers', ['services'], 1),
-    ...['etcd', 'patroni', 'redis', 'haproxy', 'pgbouncer', 'postgres'].map((pane) =>
-      anyNeed(pane, ['cluster', 'server'], 1),
-    ),
-    fc.constant(log),
-    ...['errors', 'statements', 'clients', 'timeline'].map((pane) => anyNeed(pane, ['other'], 0)),
-  )
-  .chain((needs) => fc.subarray(needs, { minLength: 2 }));
+    .tuple(fc.constantFrom(...kinds), fc.integer({ min: 1, max: 70 }))
+    .map(([kind, lines]): PaneShape => ({ pane, kind, lines, halfLines: pane === 'redis' ? lines : undefined }));
+const systems = ['etcd', 'patroni', 'redis', 'haproxy', 'pgbouncer', 'postgres'];
+const anyShapes = fc
+  .tuple(anyTable('containers', ['services']), ...systems.map((pane) => anyTable(pane, ['cluster', 'server'])))
+  .chain((tables) => fc.subarray([...tables, ...streams('statements', 'clients', 'log', 'errors')]))
+  .map((shapes) => [...shapes, ...streams('timeline')]);
 
-test('any panes fill any screen exactly, and the focused one is open', async () => {
+test('any panes fill any screen exactly and in their order, and the focused one is open', async () => {
   const size = fc.record({ columns: fc.integer({ min: 60, max: 300 }), rows: fc.integer({ min: 15, max: 90 }) });
+  const flags = fc.record({ isOrdinary: fc.boolean(), zoomed: fc.boolean() });
   await fc.assert(
-    fc.property(
-      anyNeeds,
-      size,
-      fc.nat(),
-      fc.nat(6),
-      fc.boolean(),
-      (needs, { columns, rows }, pick, notices, zoomed) => {
-        const panes = needs.map(({ pane }) => pane);
-        const focused = panes[pick % panes.length] ?? '';
-        const filler = panes.includes('log') ? 'log' : (panes.at(-1) ?? '');
-        const options: LayoutOptions = { columns, rows, lines: rows - 2 - notices, needs, focused, filler, zoomed };
-        const { bands, open } = layOutPanes(options);
+    fc.property(anyShapes, size, fc.nat(), flags, (shapes, { columns, rows }, pick, flags) => {
+      const panes = shapes.map(({ pane }) => pane);
+      const focused = panes[pick % panes.length] ?? '';
+      const filler = ['log', 'statements'].find((pane) => panes.includes(pane)) ?? 'timeline';
+      const options: LayoutOptions = { columns, rows, lines: rows - 3, shapes, focused, filler, ...flags };
+      const bands = layOutPanes(options);
 
-        const heights = bands.flatMap((band) => [
-          ...new Set(band.columns.map(({ slots }) => sum(slots.map(({ lines }) => lines)))),
-        ]);
-        expect(heights).toHaveLength(bands.length);
-        expect(sum(heights)).toBe(options.lines);
-        for (const band of bands)
-          expect(sum(band.columns.map(({ width }) => width)) + (band.hasDivider ? 1 : 0)).toBe(columns);
-        expect(open).toContain(focused);
-      },
-    ),
-    { numRuns: 500 },
+      expect(sum(bands.map(({ lines }) => lines))).toBe(options.lines);
+      for (const { slots, hasDivider, lines } of bands) {
+        expect(sum(slots.map((slot) => slot.columns)) + Number(hasDivider)).toBe(columns);
+        if (slots[0]?.form === 'open') expect(lines).toBeGreaterThan(columns >= 100 && rows >= 32 ? 2 : 1);
+      }
+      const slots = bands.flatMap((band) => band.slots);
+      const placed = [...new Set(slots.map(({ pane }) => pane))];
+      expect(placed).toEqual(panes.filter((pane) => placed.includes(pane)));
+      expect(slots).toContainEqual(expect.objectContaining({ pane: focused, form: 'open' }));
+    }),
+    { numRuns: 1_000 },
   );
 });

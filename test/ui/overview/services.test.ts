@@ -9,6 +9,7 @@ import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { openTestRecording } from '../../monitor/recordings.ts';
 import { fakeActions } from '../screens/fake-actions.ts';
 import { openScreen, type ScreenTestOptions, viewOf } from '../screens/screen.ts';
+import { projects } from './projects.ts';
 
 function projectOf(services: Readonly<Record<string, Partial<Container>>>): Snapshot {
   const stack = healthySnapshot();
@@ -43,8 +44,10 @@ const shop = projectOf({
 
 test('rows show ports, errors, changes and waits, and the log follows the selection', async () => {
   const screen = await openProject(shop);
-  await expect(`${await screen.until(/sent a mail.*Errors/s)}\n`).toMatchFileSnapshot('project-80x24.txt');
+  await expect(`${await screen.until(/sent a mail.*Errors.*no cart/s)}\n`).toMatchFileSnapshot('project-80x24.txt');
   expect(new Set(screen.raw().match(/http:[^\x07]*/g))).toEqual(new Set(['http://localhost:13000/']));
+
+  expect(screen.raw()).toContain('\x1b[1;31m500');
 
   screen.type('j');
   expect(await screen.until(/Log ── worker/)).not.toContain('GET /cart');
@@ -73,10 +76,29 @@ test('a finished job is shown and noted only while it has not run with its curre
   };
   const screen = await openProject(snapshot);
   expect(screen.text()).toMatch(/migrate +finished .*not run with its current image/);
-  expect(screen.text()).not.toContain('seed');
+  expect(screen.text()).not.toMatch(/seed +finished/);
   expect(viewOf(snapshot).report.verdict.reasons).toMatchObject([
     { code: 'containers.job-outdated', level: 'ok', members: ['migrate'] },
   ]);
+});
+
+test('services that never started share one row, until a lists them', async () => {
+  const screen = await openProject(projects['four of thirteen services']);
+  expect(screen.text()).toMatch(/worker +running.*\n 9 not started: admin, debug, .* a lists them\n/);
+  screen.type('a');
+  await screen.until(/admin +not started.*storybook +not started/s);
+});
+
+test('the selection goes to a failing service, unless the user has placed it', async () => {
+  const screen = await openProject(projectOf({ api: {}, web: {}, worker: {} }));
+  screen.show(viewOf(projectOf({ api: {}, web: {}, worker: crashed })));
+  await screen.until(/\n S start /);
+  screen.type('k');
+  await screen.until(/Log ── web/);
+  screen.show(viewOf(projectOf({ api: crashed, web: {}, worker: crashed })));
+  await screen.until(/2 failing/);
+  screen.type('x');
+  await screen.until(/Actions ── web/);
 });
 
 test.each([3, 30])('of 60 services, %i failing ones are first and are counted', async (failing) => {
@@ -118,8 +140,8 @@ test.each(['{ service: web }', '{ run: ls }', '{ service: web, run: [] }', 'ls']
 );
 
 test.each([
-  ['', 'r restart', /Restart/i],
-  ['j', 'S start', /container +Start/i],
+  ['g', 'r restart', /Restart/i],
+  ['G', 'S start', /container +Start/i],
 ])('after "%s", the footer and the menu begin with %s', async (keys, hint, first) => {
   const screen = await openProject(projectOf({ web: {}, worker: crashed }));
   screen.type(keys);

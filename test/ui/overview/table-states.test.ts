@@ -32,8 +32,8 @@ test('the only colour in the tables of a healthy stack is green', () => {
 });
 
 test.each([
-  ['is killed', h.stopped('redis2'), ['redis2', 'redis2']],
-  ['is paused', h.paused('etcd1'), ['etcd1', 'etcd1']],
+  ['is killed', h.stopped('redis2'), ['redis2']],
+  ['is paused', h.paused('etcd1'), ['etcd1']],
   ['does not answer', h.silent('sentinel2'), ['sentinel2']],
   ['has lost its link', h.withMemberStatus('redis', 'redis3', () => ({ link: 'down' as const })), ['redis3']],
   ['is starting', h.starting('patroni3'), []],

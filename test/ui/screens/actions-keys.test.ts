@@ -110,7 +110,7 @@ test('r and S show a message instead of a dialog when nothing is selected', asyn
 test('r and S open a dialog for the selection directly; S stops a running container and starts a stopped one', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions, view: viewOf(withChanges(healthySnapshot(), stopped('etcd2'))) });
-  screen.type('2r');
+  screen.type('2gr');
   await screen.until(/Restart ── etcd1 \(paws-etcd1-1\)/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));

@@ -197,7 +197,7 @@ for (const [columns, rows] of sizes) {
 test('selected targets for which the action is unavailable are listed and skipped', async () => {
   const actions = fakeActions();
   const screen = await openScreen({ actions, view: viewOf(withChanges(healthySnapshot(), stopped('etcd2'))) });
-  screen.type('2  xrestart');
+  screen.type('2g  xrestart');
   await screen.until(/Actions ── 2 marked: etcd1 and etcd2/);
   expect(screen.text()).toMatch(/Skips etcd2: .*not running/);
   screen.type('\r');

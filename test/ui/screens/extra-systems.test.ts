@@ -21,7 +21,7 @@ beforeAll(async () => {
     const listed = await original<typeof import('../../../source/systems/systems.ts')>();
     // Remove the real optional systems, which would otherwise take the first pane keys.
     for (const name of ['haproxy', 'pgbouncer', 'postgres']) Reflect.deleteProperty(listed.systems, name);
-    Object.assign(listed.systems, { gate: extraSystem('gate', 'Gate', 5), pool: extraSystem('pool', 'Pool', 3) });
+    Object.assign(listed.systems, { gate: extraSystem('gate', 'Gate'), pool: extraSystem('pool', 'Pool') });
     return listed;
   });
   ({ openScreen, viewOf } = await import('./screen.ts'));
@@ -35,7 +35,7 @@ type Members = readonly ProbedMember<object>[];
 type Part = { readonly verdict: 'ok' | 'down'; readonly members: readonly MemberRowBase[] };
 const membersOf = (snapshot: Snapshot, name: string) => (snapshot as unknown as Record<string, Members>)[name];
 
-function extraSystem(name: string, title: string, typicalLines: number): System {
+function extraSystem(name: string, title: string): System {
   const partOf = (report: object) => (report as Record<string, Part | null | undefined>)[name] ?? null;
   return {
     title,
@@ -57,7 +57,6 @@ function extraSystem(name: string, title: string, typicalLines: number): System 
     pane: {
       title,
       key: { label: name, help: `Go to the ${title} pane` },
-      typicalLines,
       present: (report) => partOf(report) !== null,
       content(view, options) {
         const { verdict, members } = partOf(view.report) ?? { verdict: 'ok', members: [] };
@@ -98,7 +97,7 @@ test.each([
 ])('a focused extra system is expanded at %i×%i', async (columns, rows) => {
   const screen = await openScreen({ size: [columns, rows], view: viewWithExtraSystems({ gate: 4, pool: 2 }) });
   screen.type('6');
-  await expect(`${await screen.until(/gate4/)}\n`).toMatchFileSnapshot(`further-focused-${columns}x${rows}.txt`);
+  await expect(`${await screen.until(/gate3/)}\n`).toMatchFileSnapshot(`further-focused-${columns}x${rows}.txt`);
 });
 
 test('an extra system has a key and a pane only if the stack contains it', async () => {

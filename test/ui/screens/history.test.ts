@@ -110,13 +110,13 @@ test('live updates change only the age shown in the history view, and Esc shows 
   const screen = await open();
   screen.type('<,');
   const before = await screen.until(/PAST 21:04:05 +6 s ago/);
-  expect(before).toMatch(/redis3 +running/);
+  expect(before).toMatch(/redis3 +replica +up/);
   screen.show({ ...latest, ...viewOf(withChanges(healthySnapshot({ at: now + second }), stopped('etcd1'))) });
   screen.advanceTime(2_000);
   const after = await screen.until(/PAST 21:04:05 +9 s ago/);
   expect(after.replace('9 s ago', '6 s ago')).toBe(before);
   screen.type('\x1b');
-  expect(await screen.until(isPresent)).toMatch(/etcd1 +exited/);
+  expect(await screen.until(isPresent)).toMatch(/etcd1 +follower +✖/);
 });
 
 test('jumps by event and by incident, and shows a message when there is none', async () => {

@@ -61,7 +61,7 @@ test('a paused screen shows its age and catches up when resumed', async () => {
   expect(held).toMatch(/redis3 +replica +up/);
   expect(held).toMatch(/p resume/);
   screen.type('p');
-  const text = await screen.until(/redis3 +exited 137/);
+  const text = await screen.until(/redis3 +replica +✖ exited/);
   expect(text).not.toMatch(/PAUSED/);
 });
 
@@ -170,7 +170,7 @@ test('the events screen expands the selected event and keeps it visible', async 
 test('a store update is drawn without waiting for a timer', async () => {
   const screen = await openScreen();
   screen.show(viewOf(at(withChanges(healthySnapshot(), stopped('redis3', 137, 0)), 10)));
-  await screen.until(/redis3 +exited 137/);
+  await screen.until(/redis3 +replica +✖ exited/);
 });
 
 test('t opens the graphs of the selected row', async () => {

@@ -67,10 +67,10 @@ test.each([
   await screen.until(/redis1 +running.*redis3 +running.*2 etcd/s);
 });
 
-test('a member whose container differs from its file is listed with the containers, and one that starts is not', async () => {
+test('a member whose container differs from its file is counted with the containers, and keeps its one row', async () => {
   const changed = withContainerFields('etcd1', { differsFromFile: true });
   const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), changed, starting('redis2'))) });
-  expect(screen.text()).toMatch(/11 in other panes.*etcd1 +running [^\n]*file changed.*redis2 +– +starting/s);
+  expect(screen.text()).toMatch(/file changed for 1 member · 12 in other panes.*redis2 +– +starting/s);
 });
 
 test('indexes, epochs and round trips are only in the zoomed pane', async () => {
@@ -86,10 +86,10 @@ test('at 60×15, every system gets one line and the focused pane shows its rows'
   const screen = await openScreen({ size: [60, 15] });
   for (const pattern of [
     /1 Containers/,
-    /2 etcd ── quorum 3\/3/,
-    /3 Patroni ── leader patroni2/,
+    /2 etcd ─+ quorum 3\/3/,
+    /3 Patroni ─+ leader patroni2/,
     /master redis1/,
-    /5 Timeline/,
+    /v Timeline/,
   ]) {
     expect(screen.text()).toMatch(pattern);
   }
@@ -114,12 +114,13 @@ test('an unresponsive member shows how long it has not answered, and other membe
   const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), paused('patroni3', 4000))) });
   expect(screen.text()).toMatch(/patroni3 +\S+ +✖ no answer for 4 s/);
   expect(screen.text()).toMatch(/patroni2 ★ +leader +running +7/);
-  expect(screen.text()).toMatch(/patroni3 +paused/);
+  screen.type('z');
+  await screen.until(/patroni3 +paused/);
 });
 
 test('a missing member stays on the list', async () => {
   const screen = await openScreen({ view: viewOf(withChanges(healthySnapshot(), missing('sentinel2'))) });
-  expect(screen.text()).toMatch(/sentinel2 +missing/);
+  expect(screen.text()).toMatch(/sentinel2 +\S+ +✖ missing/);
   expect(screen.text()).toMatch(/▲ DEGRADED/);
 });
 
@@ -175,7 +176,7 @@ test('a normal-sized stack has all its containers sampled', async () => {
   expect(screen.calls.sampled).toEqual([null]);
 });
 
-test('non-member containers that exited cleanly are hidden until a is pressed, but crashed ones are always shown', async () => {
+test('non-member containers that exited cleanly share a row until a is pressed, but crashed ones are always shown', async () => {
   const base = healthySnapshot();
   const old = { ...container('x', null), name: 'old-job', service: null, state: 'exited' as const, exitCode: 0 };
   const crashed = { ...old, id: 'crashed', name: 'shop', exitCode: 1 };
@@ -183,8 +184,8 @@ test('non-member containers that exited cleanly are hidden until a is pressed, b
     view: viewOf(withChanges({ ...base, containers: [...base.containers, old, crashed] }, stopped('redis3'))),
   });
   expect(screen.text()).toMatch(/shop +exited 1/);
-  expect(screen.text()).not.toMatch(/old-job/);
-  expect(screen.text()).toMatch(/redis3 +exited 137/);
+  expect(screen.text()).toMatch(/1 stopped: old-job/);
+  expect(screen.text()).toMatch(/redis3 +replica +✖ exited \(137\)/);
   screen.type('a');
   await screen.until(/old-job +exited/);
 });
@@ -234,8 +235,9 @@ test('when not all containers fit, unhealthy ones come first unless the user has
   const view = viewOf(
     withChanges(healthySnapshot(), stopped('redis3'), withContainerFields('sentinel1', { health: 'unhealthy' })),
   );
-  const small = await openScreen({ size: [80, 24], view });
-  expect(order(small.text()).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'backend']);
+  const small = await openScreen({ size: [60, 15], view });
+  small.type('z');
+  expect(order(await small.until(/etcd1 +running/)).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'backend']);
   small.type('s\rg');
   await small.until((text) => order(text)[0] === 'backend');
   const large = await openScreen({ view });
@@ -253,8 +255,10 @@ test('a filter matches the displayed text of a row', async () => {
 test('throughput has its own history in each pane', async () => {
   const screen = await openScreen();
   expect(screen.text()).toMatch(/TPS 5m/);
-  expect(screen.text()).toMatch(/patroni2 ★ .*█{6} +42/);
-  expect(screen.text()).toMatch(/redis1 ★ .*█{6} +120/);
+  expect(screen.text()).toMatch(/patroni2 ★ .*▅{6} +42/);
+  expect(screen.text()).toMatch(/redis1 ★ .*▄{6} +120/);
+  // A replica that answers only its Sentinels and paws-top is idle.
+  expect(screen.text()).toMatch(/redis2 .*▁{6} +8\.0/);
 });
 
 test("a paused container's last metrics are never shown as current", async () => {
@@ -264,13 +268,14 @@ test("a paused container's last metrics are never shown as current", async () =>
     row.state === 'paused' ? { ...row, usage: { ...row.usage, status: 'absent' as const } } : row,
   );
   const screen = await openScreen({ size: [200, 60], view: viewOf({ ...snapshot, containers }) });
-  const [containersPane = ''] = screen.text().split('╰');
+  expect(screen.text()).toMatch(/│ patroni3 +\S+ +✖ (paused|no answer)/);
+  screen.type('z');
+  const containersPane = await screen.until(/sentinel3 +running/);
   const rows = containersPane.split('\n').filter((line) => /^│ patroni3/.test(line));
   expect(rows).toHaveLength(1);
   expect(rows[0]).toMatch(/patroni3 +paused/);
   // The container's memory, network and CPU values from before the pause.
   for (const metric of ['26M', '1.7k', '1.2k', '2.4']) expect(rows[0]).not.toContain(` ${metric} `);
-  expect(screen.text()).toMatch(/│ patroni3 +\S+ +✖ (paused|no answer)/);
 });
 
 test('with NO_COLOR, no colour codes are written and every state is still readable', async () => {

@@ -130,7 +130,7 @@ test.each(drillCatalogue)('the list calls $id by the words of the command line',
 describe('the overview of a stack with proxies', () => {
   test.each(sizes)('labels each pane with the key that selects it at %i×%i', async (columns, rows) => {
     const screen = await openScreen({ size: [columns, rows], view: viewOf(snapshot) });
-    expect(screen.text()).toMatch(/1 Containers.*2 etcd.*3 Patroni.*6 HAProxy.*7 PgBouncer.*5 Timeline/s);
+    expect(screen.text()).toMatch(/1 Containers.*2 etcd.*3 Patroni.*6 HAProxy.*7 PgBouncer ─+ 4 clients.*v Timeline/s);
     await expect(`${screen.text()}\n`).toMatchFileSnapshot(`proxies-${columns}x${rows}.txt`);
   });
 

@@ -12,7 +12,7 @@ const times = 3;
 const openMs = 45_000;
 
 /** Starts paws-top and waits until every pane shows data. */
-const startWithData = (): Promise<PtyTerminal> => openScreen(/● OK.*│ redis\d +replica +up.*· writable · TL/s);
+const startWithData = (): Promise<PtyTerminal> => openScreen(/● OK.*· writable · TL.*│ redis\d +replica +up/s);
 
 const modes = [
   'alternate screen',
@@ -27,10 +27,10 @@ const withoutAlive = (terminal: PtyTerminal) => terminal.leftovers().filter((wha
 /** Returns the parts of a frame that do not depend on the stack's state: the panes' titles, the names and the footer. */
 function skeleton(frame: string): string {
   const lines = frame.split('\n');
-  // Below the log pane, the pane of errors appears whenever it has something to say, and displaces the timeline.
+  // The log's and the timeline's rows change by themselves.
   const [fixedPanes = ''] = frame.split(/(?<=╭l Log)/);
   const parts = fixedPanes.match(/╭\w \w+|│ (backend|etcd|patroni|redis|sentinel)\d? |[╮╰╯]/g) ?? [];
-  return [lines.length, ...parts, frame.includes('5 Timeline'), lines.at(-1)].join();
+  return [lines.length, ...parts, frame.includes('v Timeline'), lines.at(-1)].join();
 }
 
 const waitForUiModes = (terminal: PtyTerminal) =>

@@ -21,7 +21,7 @@ async function startReplay(...flags: readonly string[]): Promise<PtyTerminal> {
 const isUnchangedFrom = (before: string) => (screen: string) => {
   const lines = screen.split('\n');
   return (
-    lines[0] === before.split('\n')[0] && /^╭1 Containers/.test(lines[1] ?? '') && /^ ,\. /.test(lines.at(-1) ?? '')
+    lines[0] === before.split('\n')[0] && /^╭1 Containers/.test(lines[2] ?? '') && /^ ,\. /.test(lines.at(-1) ?? '')
   );
 };
 

@@ -153,7 +153,10 @@ test('a killed replica appears on the screen and in status, recovers, and can be
 
   const delays: number[] = [];
   while (delays.length < kills) {
-    const [shownAt] = await Promise.all([terminal.waitFor(new RegExp(`│ ${name} +exited`)), container.kill()]);
+    const [shownAt] = await Promise.all([
+      terminal.waitFor(new RegExp(`│ ${name} +replica +✖ exited`)),
+      container.kill(),
+    ]);
     // The event's time is by the engine's clock, from which `now` may have drifted.
     delays.push(shownAt - (now() - Date.now()) - (await events.next('kill')));
     await terminal.waitFor(new RegExp(`DEGRADED.*\\n.*${name}`));
