@@ -5,6 +5,7 @@ import { fallbackOnStackError } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import { type ContainerRole, type SystemName, storageKeyOf } from '../base/topology.ts';
+import { retryOnce } from '../base/wait.ts';
 import type { MemberAccess } from '../model/access.ts';
 import type { ContainerData, DataFate, MemberData, StackStorage } from '../model/guard.ts';
 import type { ContainerDetails } from '../platform/container.ts';
@@ -24,6 +25,7 @@ import {
 } from './directories.ts';
 import { checkReads } from './failed-reads.ts';
 import { describeUnreadSetup, findDataFate, hasNoVolume } from './fate.ts';
+import { hasUnusedDirectory, listMovedDirectories } from './moved-data.ts';
 import { createRestartReader } from './next-start.ts';
 import { dataRulesBySystem } from './rules.ts';
 import { describeStoredMember } from './start-order.ts';
@@ -252,11 +254,17 @@ async function readStores(
   storage: ContainerStorage | null,
 ): Promise<readonly MemberData[]> {
   const stores: MemberData[] = [];
-  const likely = listStoreDirectories(details);
+  const moved = await retryOnce(() => listMovedDirectories(platform, details)).catch(fallbackOnStackError(null));
+  // If the engine does not tell what the container has written, the data may be anywhere.
+  if (moved === null) stores.push({ ...toMemberData({ directories: null }, storage), isRecognised: true });
+  const likely = [...(moved ?? []), ...listStoreDirectories(details)];
   for (const directory of new Set([...likely, ...listVolumeDirectories(details)])) {
     const data = toMemberData({ directories: [directory] }, storage);
     // A client that runs in a server's image gets that image's volume too, and leaves it empty.
-    const isRecognised = likely.includes(directory) && isRecognisedStore(details, directory);
+    // If a server's own directory is unused, any of its volumes may have the data.
+    const isRecognised = likely.includes(directory)
+      ? isRecognisedStore(details, directory)
+      : await hasUnusedDirectory(platform, details);
     // The engine cannot see into a tmpfs, so one counts as used while its server runs.
     const isInMemory = data.fates.restart.outcome === 'lost' && isRecognised && details.pid !== null;
     const isUnused =

@@ -304,6 +304,8 @@ export type Capabilities = {
   listFolder(id: string, path: string): Promise<readonly string[]>;
   /** Whether a folder of a running or stopped container is missing or has no file at any depth. @throws StackError */
   isFolderEmpty?(id: string, path: string): Promise<boolean>;
+  /** Lists the paths outside its mounts that a running or stopped container has added or changed. @throws StackError */
+  listWrittenPaths?(id: string): Promise<readonly string[]>;
   processes(container: ContainerRef): Promise<readonly ContainerProcess[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
   listeningPorts(container: ContainerRef): Promise<readonly number[]>;

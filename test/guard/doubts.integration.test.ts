@@ -11,7 +11,8 @@ import { resolveImage } from '../platform/images/stand-ins.ts';
 /** Like the real server, it fills its data directory when it starts. */
 const mariadb = { ...server, command: '/mariadbd', volumes: ['./mariadbd:/mariadbd:ro'] };
 const mariadbScript = `#!/bin/sh
-mkdir -p /var/lib/mysql; touch /var/lib/mysql/ibdata1
+directory=$(sed -n 's/^datadir=//p' /etc/my.cnf 2>/dev/null | grep . || echo /var/lib/mysql)
+mkdir -p "$directory/mysql"; touch "$directory/ibdata1" "$directory/mysql/db.frm"
 trap "exit 0" TERM; sleep 10000 & wait
 `;
 
@@ -96,6 +97,26 @@ test("MariaDB's only copy is not removed without the option", async () => {
   expect(await project.running()).toEqual(['maria-1']);
   await expectExit(project, 'down . --yes --allow-data-loss');
   expect(await project.running()).toEqual([]);
+});
+
+test('data that a configuration file has moved out of its volume is noted, guarded and saved', async () => {
+  const volumes = [...mariadb.volumes, 'maria:/var/lib/mysql', './my.cnf:/etc/my.cnf:ro'];
+  const project = projectWith({ maria: { ...mariadb, environment, volumes } }, ['maria']);
+  project.write('my.cnf', '[mysqld]\ndatadir=/srv/maria\n');
+  await expectExit(project, 'up . --yes');
+  expect((await readStatus(project)).verdict.reasons).toMatchObject([
+    { code: 'containers.volatile-data', text: expect.stringContaining('/srv/maria') },
+  ]);
+
+  project.edit('compose.yaml', 'MODE: old', 'MODE: new');
+  for (const line of ['up . --yes', 'down . --yes'])
+    expect(await expectExit(project, line, 1)).toMatch(/only copy: \/srv\/maria .*--allow-data-loss/s);
+
+  await project.exec('maria', 'touch', '/srv/maria/order');
+  await expectExit(project, 'snapshot save a --yes');
+  await project.exec('maria', 'rm', '/srv/maria/order');
+  await expectExit(project, 'snapshot restore a --yes');
+  expect(await project.exec('maria', 'ls', '/srv/maria')).toContain('order');
 });
 
 test('if the data cannot be found, a script is refused and a person is asked', async () => {

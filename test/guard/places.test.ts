@@ -138,6 +138,7 @@ const platform = {
     const mounted = path.replace(/^\/conf\//, `${folder}/`);
     return mounted !== path && existsSync(mounted) ? readFileSync(mounted, 'utf8') : null;
   },
+  listWrittenPaths: async () => [],
   listeningPorts: async () => [],
   storage: (details: ContainerDetails) => describeEngineStorage(details, async () => false),
 } as unknown as Required<Platform>;
@@ -246,6 +247,25 @@ test.each<[Server, string, string, string]>([
 ])('%j when replaced: %s; with new anonymous volumes: %s; when removed: %s', async (server, ...expected) => {
   const results = [judgeEdit(server, {}), judgeEdit(server, {}, true), judge(server, { disruption: 'remove' })];
   expect(await Promise.all(results)).toEqual(expected);
+});
+
+const unusedMysql = { ...mysql, command: 'mysqld --datadir=/new', mount: 'db:/new' };
+
+test.each<[string, Server, readonly string[] | null, string, string]>([
+  ['its data', unusedMysql, ['/srv/db', '/srv/db/mysql.ibd'], 'danger', 'danger'],
+  ['its data, after an edit of its file', { ...mysql, files: {} }, ['/srv/mysql/db.frm'], 'danger', 'danger'],
+  ['its data, and has stopped', { ...unusedMysql, isStopped: true }, ['/mysql.ibd'], 'danger', 'danger'],
+  ['no data, as after a failed start', { ...unusedMysql, isStopped: true }, ['/run/mysqld.pid'], 'safe', 'safe'],
+  ['a temporary copy', { ...mysql, files: {} }, ['/tmp/copy/mysql.ibd'], 'safe', 'safe'],
+  ['only to another anonymous volume', { ...unusedMysql, mount: ':/srv' }, [], 'safe', 'danger'],
+  ['what the engine does not tell', unusedMysql, null, 'doubt', 'doubt'],
+  ['what nothing gives a reason to ask for', mysql, null, 'safe', 'safe'],
+  ['a copy, as a backup tool', { ...mysql, files: {}, command: 'xtrabackup' }, ['/copy/mysql.ibd'], 'safe', 'safe'],
+])('a store that has written %s', async (_, server, written, ...expected) => {
+  vi.spyOn(platform, 'listWrittenPaths').mockImplementation(
+    async () => written ?? Promise.reject(new StackError('precondition.unsupported', 'not here')),
+  );
+  expect([await judgeEdit(server, {}), await judge(server, { disruption: 'remove' })]).toEqual(expected);
 });
 
 test.each<[Server, Partial<Server>, number]>([

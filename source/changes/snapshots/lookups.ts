@@ -1,6 +1,7 @@
 /** Decides whether a server would find the data of a snapshot, or would start without it after an edit of its settings. */
 import { posix } from 'node:path';
 import { nameStore } from '../../guard/directories.ts';
+import { listMarkedDirectories, markersByServer } from '../../guard/markers.ts';
 import { dataRulesBySystem } from '../../guard/rules.ts';
 import { isWithinFolder } from '../../platform/storage.ts';
 import type { VolumeShell } from '../../platform/volumes.ts';
@@ -12,25 +13,6 @@ import { folderOf, isMemory, keyOf, type SavedSnapshot, type Source } from './st
 
 /** `path` starts at the top of its source. */
 export type DataFile = { readonly path: string; readonly modifiedAt: number; readonly isRdb: boolean };
-
-/** Elasticsearch 8 has dropped the folder `nodes`, and OpenSearch has kept it (NodeEnvironment.java of both). */
-const searchMarkers = ['nodes/*/node.lock', 'node.lock'];
-
-/** The files that each server creates in a new data directory. For a file, the first pattern that fits counts. */
-const markersByServer: Readonly<Record<string, readonly string[]>> = {
-  postgres: ['global/pg_control'],
-  patroni: ['global/pg_control'],
-  etcd: ['member/snap/db'],
-  // MySQL 8 has replaced the `.frm` files with mysql.ibd, and MariaDB has not.
-  mysql: ['mysql.ibd', 'mysql/db.frm'],
-  mongo: ['WiredTiger'],
-  minio: ['.minio.sys/format.json'],
-  // Written at every start (rabbit_vhost.erl, recover).
-  rabbitmq: ['msg_stores/vhosts/*/.vhost'],
-  elasticsearch: searchMarkers,
-  opensearch: searchMarkers,
-  mssql: ['*.mdf'],
-};
 
 /** Lists the files that show where a server kept its data, for each source that does not record it. @throws StackError */
 export async function readDataFiles(
@@ -82,14 +64,10 @@ export function deriveLookups(server: string, files: readonly DataFile[]): reado
   // A server that works from its memory loads a file, and the others open a directory.
   const loadsFile = dataRulesBySystem.entries().some(([name, rules]) => name === server && rules.saveMemory);
   if (loadsFile) return listRedisLookups(files);
-  const endings = (markersByServer[server] ?? []).map(
-    (marker) => new RegExp(`(^|/)${marker.split('*').map(RegExp.escape).join('[^/]*')}$`),
+  return listMarkedDirectories(
+    server,
+    files.map(({ path }) => path),
   );
-  const directories = files.flatMap(({ path }) => {
-    const ending = endings.find((pattern) => pattern.test(path));
-    return ending === undefined ? [] : path.replace(ending, '') || '.';
-  });
-  return [...new Set(directories)];
 }
 
 /** RabbitMQ's folder ends with its host's name, which only a container has. Without one, any host's folder fits. */

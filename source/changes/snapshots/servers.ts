@@ -2,12 +2,14 @@
 import { posix } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { findDataDirectory, findHostDirectory, needsOwnDirectory, readDataSetup } from '../../guard/directories.ts';
+import { listMovedDirectories } from '../../guard/moved-data.ts';
 import { findSystem } from '../../guard/start-order.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { ContainerData, MemberData } from '../../model/guard.ts';
 import { findPlace } from '../../platform/compose/project/mounts.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { runStackDiscovery } from '../../systems/find/stack-discovery.ts';
 import type { Service } from './services.ts';
@@ -28,7 +30,11 @@ export type Servers = {
   readonly access: readonly MemberAccess[];
 };
 
-async function describeServer(service: Service, container: ContainerData | undefined): Promise<Server | null> {
+async function describeServer(
+  platform: Platform,
+  service: Service,
+  container: ContainerData | undefined,
+): Promise<Server | null> {
   const { name, startup, read, details, mounts } = service;
   const members = Object.values(container?.data ?? {});
   if (members.length === 0 && !needsOwnDirectory(startup)) return null;
@@ -41,10 +47,11 @@ async function describeServer(service: Service, container: ContainerData | undef
   const isKnown = declared !== null && setup?.isCertain !== false;
   const loads = setup?.loads ?? posix.basename((details && findHostDirectory(details)) ?? '');
   const lookup = isKnown ? posix.join(findPlace(declared, mounts)?.subpath ?? '', loads) : undefined;
+  const moved = details === null ? [] : await listMovedDirectories(platform, details);
   const { product, version } = readRelease(service);
   return {
     identity: { service: name, product, versions: version === undefined ? [] : [version], lookup },
-    directories: located.length > 0 || declared === null || isDoubtful ? located : [declared],
+    directories: located.length > 0 || declared === null || isDoubtful ? located : [...moved, declared],
     data: members[0],
   };
 }
@@ -72,7 +79,7 @@ export async function readServers(
     const data = storage[service.details?.container.name ?? ''];
     if (data?.failedRead !== undefined)
       throw new StackError('rejected', `cannot find the data of ${data.name}: ${data.failedRead}; try again`);
-    const server = await describeServer(service, data);
+    const server = await describeServer(platform, service, data);
     if (server !== null) servers.set(service.name, server);
   }
   return { servers, access };

@@ -5,6 +5,7 @@ import { displayName } from '../../base/replicas.ts';
 import { findDataDirectory, findHostDirectory, needsOwnDirectory } from '../../guard/directories.ts';
 import { findDataFate } from '../../guard/fate.ts';
 import { guardChanges } from '../../guard/guard.ts';
+import { hasUnusedDirectory } from '../../guard/moved-data.ts';
 import { describeTakeDown } from '../../guard/removal.ts';
 import { readStackStorage } from '../../guard/storage.ts';
 import type { Finding } from '../../model/finding.ts';
@@ -33,14 +34,19 @@ export async function findVolatileData(
   servers: readonly ContainerDetails[],
   state: StackState,
 ): Promise<readonly Finding[]> {
-  const areAtRisk = await Promise.all(servers.map((details) => mayLoseData(platform, details)));
+  const [areAtRisk, mayHaveMoved] = await Promise.all([
+    Promise.all(servers.map((details) => mayLoseData(platform, details))),
+    Promise.all(servers.map((details) => hasUnusedDirectory(platform, details))),
+  ]);
   const suspects = servers.filter((_, index) => areAtRisk[index]);
-  // Following links takes a process in each container, which is worth it only to confirm a loss.
-  const { control: _, ...withoutCommands } = platform;
-  const likely = listLosses(suspects, await readStackStorage(withoutCommands, suspects, []), state);
-  if (likely.length === 0) return [];
+  // Following links and listing what a container has written are costly, and worth it only to confirm a loss.
+  const { control: _, listWrittenPaths: __, ...cheap } = platform;
+  const likely = listLosses(suspects, await readStackStorage(cheap, suspects, []), state);
+  const confirmed = servers.filter(
+    (server, index) => mayHaveMoved[index] || likely.some(({ details }) => details === server),
+  );
+  if (confirmed.length === 0) return [];
 
-  const confirmed = likely.map(({ details }) => details);
   const losses = listLosses(confirmed, await readStackStorage(platform, confirmed, []), state);
   const alike = Map.groupBy(
     losses,

@@ -340,6 +340,7 @@ export function createDockerEngine(docker: Docker, connection: EngineConnectionI
     openFiles: async () => (await import('./files.ts')).createFileInspector(docker),
     openVolumes: async () => (await import('./volume-access.ts')).createVolumeAccess(docker),
     isFolderEmpty: async (id, path) => (await import('./volumes.ts')).isFolderEmpty(docker, id, path),
+    listWrittenPaths: async (id) => (await import('./volumes.ts')).listWrittenPaths(docker, id),
     async storage(details) {
       const { describeEngineStorage } = await import('./storage.ts');
       const { isVolumeInMemory } = await import('./volumes.ts');

@@ -10,6 +10,8 @@ import { getBytes, getJson, getStream, withEngineTimeout } from './request.ts';
 const timeoutMs = 5_000;
 /** Deleting a large database takes a while. */
 const deleteTimeoutMs = 120_000;
+/** The engine walks through all files of the image. */
+const compareTimeoutMs = 60_000;
 /** Includes the work on the file's content. */
 const scanTimeoutMs = 30_000;
 /** Enough for the first entries of an archive. */
@@ -69,6 +71,15 @@ export async function isFolderEmpty(docker: Docker, id: string, path: string): P
   const [root, ...contents] = await readTarEntries(archive);
   const isWholeArchive = archive.length < headBytes;
   return isWholeArchive && root?.header.kind === 'folder' && contents.every(({ header }) => header.kind !== 'file');
+}
+
+/** `Kind` 2 is a deleted path, and the answer is null if nothing has changed (Engine API, ContainerChanges). */
+export async function listWrittenPaths(docker: Docker, id: string): Promise<readonly string[]> {
+  const path = `/containers/${encodeURIComponent(id)}/changes`;
+  const changes = await getJson(docker, { operation: 'list written files', path, timeoutMs: compareTimeoutMs });
+  return ((changes ?? []) as readonly { Path: string; Kind: number }[])
+    .filter(({ Kind }) => Kind !== 2)
+    .map(({ Path }) => Path);
 }
 
 /**

@@ -127,6 +127,7 @@ function createMultiHostEngine(hosts: readonly EngineHost[]): ContainerPlatform 
     peers: async (container) => (await findReachableOwner(container.id)).peers(container),
     readFile: async (id, path) => (await findReachableOwner(id)).readFile(id, path),
     listFolder: async (id, path) => (await findReachableOwner(id)).listFolder(id, path),
+    listWrittenPaths: async (id) => (await (await findReachableOwner(id)).listWrittenPaths?.(id)) ?? [],
     logs: async (id, ...rest) => (await findOwner(id)).logs(id, ...rest),
     async storage(details) {
       const engine = await findReachableOwner(details.container.id);
