@@ -4,6 +4,7 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { requireCapability } from '../../platform/platform.ts';
 import type { ContainerPath, ScriptResult, VolumeShell } from '../../platform/volumes.ts';
+import { formatFolderAttributesScript, hasChangedFolder } from './attributes.ts';
 import {
   areEqual,
   createCopyError,
@@ -13,10 +14,8 @@ import {
   findShared,
   findUnchanged,
   flushLargeFiles,
-  formatFolderAttributesScript,
   formatListScript,
   formatMirrorScript,
-  hasChangedFolder,
   isDiskFull,
   type Listing,
   listFolder,
@@ -110,7 +109,7 @@ export async function beginDraft({ shell, base, keepsAttributes }: Store, source
 
     if (!isEqual) assertTolerable(await shell.run(formatMirrorScript(live, saved, unchanged)), pass);
     if (keepsAttributes && hasChangedFolder(live.listing, saved.listing, unchanged))
-      await shell.run(formatFolderAttributesScript(live.path, path, only));
+      assertTolerable(await shell.run(formatFolderAttributesScript(live.path, path, only)), pass);
     listings.set(source, live.listing);
     return isEqual;
   }
@@ -182,7 +181,7 @@ async function mirrorBack(
   const unchanged =
     present === null ? await findUnchanged(shell, { live, saved, origin }) : findShared(listing, saved.listing);
   if (!areEqual(listing, saved.listing, unchanged)) await runOrThrow(shell, formatMirrorScript(saved, live, unchanged));
-  if (keepsAttributes) await shell.run(formatFolderAttributesScript(saved.path, path, only));
+  if (keepsAttributes) await runOrThrow(shell, formatFolderAttributesScript(saved.path, path, only));
 }
 
 /**

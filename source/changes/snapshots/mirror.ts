@@ -30,7 +30,7 @@ const smallFileBytes = 256 * 1_024;
 const entryEnd = '//\n';
 
 const typeOf = ({ mode }: Entry): number => mode & 0o170000;
-const isFolder = (entry: Entry | undefined): boolean => entry !== undefined && typeOf(entry) === 0o040000;
+export const isFolder = (entry: Entry | undefined): boolean => entry !== undefined && typeOf(entry) === 0o040000;
 export const isLink = (entry: Entry): boolean => typeOf(entry) === 0o120000;
 export const isFile = (entry: Entry): boolean => typeOf(entry) === 0o100000;
 const isLarge = (entry: Entry): boolean => isFile(entry) && entry.size > smallFileBytes;
@@ -222,14 +222,3 @@ export function formatMirrorScript(from: Folder, to: Folder, unchanged: Readonly
     cd ${to.path}
     ${folderChanges.join('\n')}`;
 }
-
-/**
- * Gives the folders of `to` the extended attributes of those in `from`. GNU's `cp` does that even if it skips every file.
- * Some versions then exit with 1 (coreutils NEWS, 9.2).
- */
-export const formatFolderAttributesScript = (from: string, to: string, only: readonly string[] = ['.']): string =>
-  `cd ${from} && for f in ${only.map(quoteText).join(' ')}; do [ ! -d "./$f" ] || cp -an "./$f/." ${to}/"$f"; done; :`;
-
-/** Whether a folder that both have has changed, which may be in its extended attributes. */
-export const hasChangedFolder = (live: Listing, saved: Listing, unchanged: ReadonlySet<string>): boolean =>
-  live.entries.entries().some(([path, entry]) => isFolder(entry) && !unchanged.has(path) && saved.entries.has(path));

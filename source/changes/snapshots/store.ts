@@ -74,7 +74,7 @@ export type Store = {
   readonly shell: VolumeShell;
   readonly platform: Platform;
   readonly project: string;
-  /** Whether the shell's `cp` keeps extended attributes and holes. */
+  /** Whether the shell can mirror extended attributes. */
   readonly keepsAttributes: boolean;
   /** Newest first. */
   readonly snapshots: readonly SavedSnapshot[];

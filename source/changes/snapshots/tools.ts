@@ -2,6 +2,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatFullList, sanitizeLine } from '../../base/format.ts';
 import type { VolumeShell } from '../../platform/volumes.ts';
+import { removeAttributesCommand } from './attributes.ts';
 import { formatFind } from './mirror.ts';
 
 /** A folder of the shell whose files will be copied. */
@@ -17,10 +18,10 @@ const spareImage = 'debian:trixie-slim';
 
 /** The official MySQL image has only GNU's coreutils and findutils, and Alpine's only BusyBox. */
 const programs = 'cat chmod chown cp date du find head md5sum mv readlink rm stat sync tee xargs';
-/** Prints the missing programs, or else whether `cp` is GNU's. */
+/** Prints the missing programs, or else whether `cp` is GNU's, and whether attributes can also be removed. */
 const toolCheck = `set -e; for tool in ${programs}; do command -v $tool >/dev/null || { echo $tool; lacks=1; }; done; [ -z "$lacks" ]
 cd /dev/shm; mkdir -p a b; : >a/f; cp -al --parents a/f b; find b -exec stat -c %Z {} + | xargs -0 true
-if cp --sparse=auto --attributes-only a/f a/g; then echo keeps; fi`;
+if cp --sparse=auto --attributes-only a/f a/g; then echo gnu; if ${removeAttributesCommand}; then echo keeps; fi; fi`;
 
 /** A smaller difference between a file's size and its blocks may come from the file system. */
 const holeBytes = 1_024 * 1_024;
@@ -43,13 +44,13 @@ async function hasAttributes(shell: VolumeShell, { path, only }: Copied): Promis
   return /^(user|system|security)\.(?!selinux)/m.test((await find('-exec getfattr -h -d {} +')).output);
 }
 
-/** Says what BusyBox's `cp` would drop, or might; null if nothing. The servers that paws-top knows depend on neither. */
-async function findDropped(shell: VolumeShell, folders: readonly Copied[]): Promise<string | null> {
+/** Says what BusyBox, or GNU's tools without Perl, would get wrong or might; null if nothing. The servers that paws-top knows depend on neither. */
+async function findDropped(shell: VolumeShell, folders: readonly Copied[], isGnu: boolean): Promise<string | null> {
   for (const folder of folders) {
     const attributes = await hasAttributes(shell, folder);
     if (attributes) return `the extended attributes in ${folder.name}`;
     if (folder.isServerData) continue;
-    if (await hasHoles(shell, folder)) return `the holes of the sparse files in ${folder.name}`;
+    if (!isGnu && (await hasHoles(shell, folder))) return `the holes of the sparse files in ${folder.name}`;
     if (attributes === null) return `or even see any extended attributes in ${folder.name}`;
   }
   return null;
@@ -72,8 +73,9 @@ export async function chooseShell(
       if (exitCode !== 0) lacking = output.match(/\S+/g) ?? ['a `cp` with --parents'];
       else if (output.includes('keeps')) return { shell, keepsAttributes: true };
       else {
-        dropped ??= await findDropped(shell, folders);
-        if (dropped === null) return { shell, keepsAttributes: false };
+        const problem = await findDropped(shell, folders, output.includes('gnu'));
+        if (problem === null) return { shell, keepsAttributes: false };
+        dropped ??= problem;
       }
     } catch (error) {
       await shell.close();

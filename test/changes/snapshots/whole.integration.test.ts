@@ -273,17 +273,22 @@ test('extended attributes and holes are kept, or no image will do', { timeout },
   const run = async (script: string) => (await execa('sh', ['-ec', script], { cwd })).stdout;
   const tag = (value: string) => run(`setfattr -n user.type -v ${value} . folder folder/file`);
   const describe = () => run('getfattr --only-values -n user.type . folder folder/file; du -k sparse');
+  const listOwn = async () => (await run('getfattr -m user.only . folder')).match(/only./g);
 
   await run('mkdir folder; echo text >folder/file; truncate -s 200M sparse');
   await tag('1');
+  await run('setfattr -n user.onlyA . folder');
   await succeed(project, 'snapshot save a');
   await tag('2');
+  await run('setfattr -x user.onlyA . folder; setfattr -n user.onlyB . folder');
   await succeed(project, 'snapshot save b');
   await run('rm sparse');
   await succeed(project, 'snapshot restore a --yes');
   expect(await describe()).toBe('1110\tsparse');
+  expect(await listOwn()).toEqual(['onlyA', 'onlyA']);
   await succeed(project, 'snapshot restore b --yes');
   expect(await describe()).toBe('2220\tsparse');
+  expect(await listOwn()).toEqual(['onlyB', 'onlyB']);
 
   project.write('compose.yaml', { services: { a: small }, volumes: { files: null } });
   await project.compose('up --detach --remove-orphans');
