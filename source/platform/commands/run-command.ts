@@ -14,9 +14,10 @@ export type CommandResult = { readonly exitCode: number; readonly lastLine: stri
 
 /**
  * Kills the command's process group unless a line arrives on descriptor 3 before that closes. A command therefore ends
- * with paws-top, even after `kill -9`, and cannot inject its fault after the watchdog has undone it.
+ * with paws-top, even after `kill -9`, and cannot inject its fault after the watchdog has undone it. A new shell does the
+ * waiting, because a subshell would show the command's arguments in `ps`, even a password that the program hides there.
  */
-const wrapperScript = '{ read -r _ <&3 || kill -s KILL 0; } >/dev/null 2>&1 & exec "$@" 3<&-';
+const wrapperScript = `/bin/sh -c 'read -r _ <&3 || kill -s KILL 0' >/dev/null 2>&1 & exec "$@" 3<&-`;
 /** A process that the command leaves behind, such as ssh's ControlPersist master, may keep the output open. */
 const outputGraceMs = 200;
 const maxOutputLength = 4_000;

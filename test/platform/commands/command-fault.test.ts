@@ -1,9 +1,10 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { isProcessRunning } from '../../../source/base/process/is-running.ts';
 import { formatCommand } from '../../../source/base/redact/arguments.ts';
-import { parseJournalEntry } from '../../../source/journal/journal-entry.ts';
+import { openJournal } from '../../../source/journal/journal.ts';
+import { listUndoCommands, parseJournalEntry } from '../../../source/journal/journal-entry.ts';
 import {
   type FaultCommands,
   prepareCommandFault,
@@ -43,6 +44,41 @@ test('preparing changes nothing, and the undo works from the journal, also twice
   for (const step of undo) expect(await undoCommandFault(step)).toContain('rm -f broken');
   for (const step of undo) expect(await undoCommandFault(step)).toBeNull();
   expect(existsSync(marker)).toBe(false);
+});
+
+test('a password in an undo is stored only for its owner, is never shown, and still reaches the command', async () => {
+  const script = 'echo "$1"; [ "$1" = --password=hush-hush ] && rm broken';
+  const { commands, folder, marker } = setUp({ undo: ['sh', 'undo.sh', '--password=hush-hush'] });
+  const { undo, inject } = await prepareCommandFault(commands);
+  const journal = openJournal({ env: { XDG_STATE_HOME: folder }, project: 'shop' });
+  await journal.write(entryWith({ id: 'a', project: 'shop', undo }));
+  for (const path of ['faults', 'faults/a.json'])
+    expect(statSync(join(folder, 'paws-top/shop', path)).mode & 0o077).toBe(0);
+
+  await inject();
+  const { entries } = await journal.list();
+  const [step] = entries.flatMap((entry) => entry.undo).filter((stored) => stored.op === 'command');
+  if (step === undefined) throw new Error('the journal has no command');
+  writeFileSync(join(folder, 'undo.sh'), 'echo "$1"; exit 1');
+  const failure = await undoCommandFault(step).catch(String);
+  writeFileSync(join(folder, 'undo.sh'), script);
+  const shown = [...entries.flatMap(listUndoCommands), failure, await undoCommandFault(step)];
+  expect(shown).toEqual(Array(3).fill(expect.stringContaining('--password=')));
+  expect(shown.join()).not.toContain('hush');
+  expect(existsSync(marker)).toBe(false);
+});
+
+test('a password that a program hides from ps is in no other process', async () => {
+  const { commands, folder } = setUp();
+  // Like mysql, it overwrites its arguments.
+  const script = `const [secret] = process.argv.slice(2); process.title = 'client';
+    const list = require('node:child_process').execFileSync('ps', ['-Aww', '-o', 'args'], { encoding: 'utf8' });
+    console.log(list.includes(secret) ? 'shown' : 'hidden');`;
+  writeFileSync(join(folder, 'client.cjs'), script);
+  expect(await runCommand([process.execPath, 'client.cjs', crypto.randomUUID()], commands)).toEqual({
+    exitCode: 0,
+    lastLine: 'hidden',
+  });
 });
 
 test.for([{ argv: [] }, { argv: 'rm -f broken' }, { sign: {} }])(
