@@ -10,9 +10,12 @@ const listHarms = ({ dangers }: GuardAnswer): readonly Harm[] => [...new Set(dan
 const formatChoiceId = (choice: string, harms: readonly Harm[]): string =>
   [choice, ...harms.map((harm) => `allow-${harm}`)].join('+');
 
+/** The name of an anonymous volume would fill a line of the dialog, and its start finds it in `docker volume ls`. */
+const shortenVolumeNames = (text: string): string => text.replace(/(?<=volume \([\da-f]{12})[\da-f]{52}/g, '…');
+
 /** Capitalises only "a", "an" and "cannot", because any other first word may be a member's name. */
 const toSentence = (text: string): string =>
-  `${text.replace(/^(an?|cannot) /, (word) => word[0]?.toUpperCase() + word.slice(1))}.`;
+  `${shortenVolumeNames(text).replace(/^(an?|cannot) /, (word) => word[0]?.toUpperCase() + word.slice(1))}.`;
 
 /** Adds the guard's findings to the preview, and lists harmful choices last. `answers[i]` is about `choices[i]`. */
 export function addAnswers(

@@ -107,7 +107,7 @@ test('a removal names the data that it leaves behind, and asks about a cache onl
   expect(await expectExit(project, 'down . --service solr --yes')).toContain(solr);
   expect(await project.running()).toEqual(['cache-1', 'client-1', 'queue-1']);
   const { effects } = await withActions(({ preview }) => preview('container.remove', 'queue'), project.name);
-  expect(effects.join()).toContain(queue);
+  expect(effects.join()).toContain(`(${queue?.slice(0, 12)}…)`);
 
   await project.exec('cache', 'redis-cli', '-n', '3', 'set', 'order', '1');
   expect(await expectExit(project, 'down . --service cache --yes', 1)).toContain(cache);
