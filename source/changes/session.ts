@@ -28,6 +28,9 @@ export type Session = Pick<ActionDependencies, 'project' | 'engine' | 'compose' 
   readonly proof?: { readonly ready?: ReadinessCheck | undefined; readonly timeoutMs?: number | undefined };
 };
 
+/** A job, a migration or a health check's start period may be long, and the user can cancel the wait. */
+export const defaultWaitTimeoutMs = 3_600_000;
+
 export function toSession(connection: ActionDependencies): Session {
   const { project, engine, compose, assertMayChange } = connection;
   return {

@@ -9,7 +9,6 @@ import { storageKeyOf } from '../../base/topology.ts';
 import type { StackState } from '../../model/view.ts';
 import type { LeadershipOperations, MemberOutage } from '../../systems/contract/actions/operations.ts';
 import { cancelChoice } from '../../systems/contract/actions/preview.ts';
-import { healthyTimeoutMs } from '../../systems/contract/actions/ready.ts';
 import {
   containerRowOfTarget,
   formatTargetNames,
@@ -135,13 +134,12 @@ function planChoices(
   // A member that runs outside any container has an empty container name.
   const subject =
     targets.length > 1 ? 'each container' : `the ${targets[0]?.container === '' ? 'member' : 'container'}`;
-  const limit = outage.verb === 'recreate' ? '' : ` up to ${healthyTimeoutMs / 1_000} s`;
   const port = hasApplication ? ", and then for an application's port" : '';
   const plan = createPlan({
     title: `${outage.verb} of ${formatTargetNames(targets)}`,
     steps: [],
     blockers,
-    effects: [...effects, ...(outage.isTemporary ? [`Waits${limit} for ${subject} to become healthy${port}.`] : [])],
+    effects: [...effects, ...(outage.isTemporary ? [`Waits for ${subject} to become healthy${port}.`] : [])],
     losses,
     risks: losses,
     isDiscouraged: choices[0] === cancelChoice,

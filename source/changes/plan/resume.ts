@@ -1,6 +1,5 @@
 /** Plans to start or unpause containers that exist, in the order that their data calls for. Pure. */
 import { formatFullList, plural } from '../../base/format.ts';
-import { healthyTimeoutMs } from '../../systems/contract/actions/ready.ts';
 import { containerRowOfTarget, formatTargetNames } from '../../systems/contract/actions/targets.ts';
 import { describeSkippedHooks, groupByDependencies } from '../containers/hooks.ts';
 import type { ResumeObservation } from '../observe/containers.ts';
@@ -49,7 +48,7 @@ export function planResume(observed: ResumeObservation, saves: Saves): Plan {
     },
     targets: {
       steps: [{ kind: 'await', goal: 'targets', targets, ports: 'now', outcome: 'is healthy' }],
-      effect: `Waits up to ${healthyTimeoutMs / 1_000} s${all.length > 1 ? ' each' : ''} for ${names} to become healthy.`,
+      effect: `Waits for ${names} to become healthy.`,
       summary: `${names} ${outcome} and healthy`,
     },
   } as const;

@@ -7,6 +7,7 @@ import type { ForgetMembersStep } from '../../systems/contract/actions/scale-dow
 import type { ActionTarget } from '../../systems/contract/actions/types.ts';
 import { summariseChanges } from '../compose/describe.ts';
 import { withDiagnosis } from '../wait/diagnosis.ts';
+import { createPatience } from '../wait/log-progress.ts';
 import { listApplications, waitForCluster, waitUntilSound } from '../wait/members.ts';
 import { type AwaitedContainer, waitUntilServing } from '../wait/readiness.ts';
 import { waitForHealthyServices } from '../wait/services.ts';
@@ -103,6 +104,7 @@ async function wait(step: AwaitStep, context: StepContext): Promise<Partial<Resu
         ...step,
         platform: session.engine.platform,
         timeoutMs: session.proof?.timeoutMs,
+        patience: createPatience(session),
         progress,
         signal,
       });

@@ -10,6 +10,7 @@ import type { ChangeProgress, Line, RunProgress } from '../progress.ts';
 import type { Request } from '../request.ts';
 import { type Session, withMembers } from '../session.ts';
 import type { SavedSnapshot } from '../snapshots/store.ts';
+import { createPatience } from '../wait/log-progress.ts';
 import type { AwaitedContainer } from '../wait/readiness.ts';
 
 /** Any step of `kinds.ts`, which imports every step and so cannot be imported by one. */
@@ -99,7 +100,14 @@ export const withStartContext = <T>(
   use: (context: StartContext & { readonly showOutput: (line: string) => void }) => Promise<T>,
 ): Promise<T> =>
   withMembers(session, (dependencies: ActionDependencies) =>
-    use({ dependencies, log: progress.note, showOutput: progress.detail, signal, isAccepted }),
+    use({
+      dependencies,
+      log: progress.note,
+      showOutput: progress.detail,
+      signal,
+      isAccepted,
+      patience: createPatience(session),
+    }),
   );
 
 /** For a step that changes no container and no data. */

@@ -19,7 +19,7 @@ import type { ServiceJudgement } from '../../stack/services/types.ts';
 import { findPublishedPorts } from '../../systems/find/published-ports.ts';
 import { recogniseContainerRole } from '../../systems/find/recognise.ts';
 import { type ChangeProgress, OutputError, type OutputLine } from '../progress.ts';
-import { pollMembers, type Session } from '../session.ts';
+import { defaultWaitTimeoutMs, pollMembers, type Session } from '../session.ts';
 
 export type AwaitedContainer = {
   readonly id: string;
@@ -49,8 +49,6 @@ type JudgedService = ObservedService & ServiceJudgement & { readonly portFailure
 const intervalMs = 150;
 /** How often the containers are checked during another wait. */
 const watchIntervalMs = 1_000;
-/** A job, a migration or a health check's start period may be long, and the user can cancel the wait. */
-const defaultTimeoutMs = 3_600_000;
 /** A program that cannot start usually exits within this time. One that has already crashed must last longer. */
 const settleMs = { first: 1_000, afterCrash: 5_000 };
 /** An application may crash a few times until its database is up. The engine's delays add up to 13 s by then. */
@@ -303,7 +301,7 @@ export async function waitForContainers(
   awaited: readonly AwaitedContainer[],
   { detail, note, signal }: ChangeProgress,
   acceptsClosedPorts: AcceptanceCheck = async () => false,
-  timeoutMs = defaultTimeoutMs,
+  timeoutMs = defaultWaitTimeoutMs,
 ): Promise<readonly string[]> {
   if (awaited.length === 0) return [];
   const deadline = performance.now() + timeoutMs;

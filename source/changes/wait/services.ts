@@ -13,6 +13,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { assignReplicaNames } from '../../platform/replicas.ts';
 import { orderByCause } from '../../stack/causes/groups.ts';
 import { mayHaveLastingCause } from '../../stack/causes/lasting.ts';
+import { extendWait, limitWait, type Patience } from '../../systems/contract/actions/patience.ts';
 import { isReady, stackGoal, stackTimeoutMs } from '../../systems/contract/actions/ready.ts';
 import {
   formatStepDuration,
@@ -56,6 +57,7 @@ export type HealthWaitOptions = {
   /** Reads the stack afresh, as `status` does. */
   readonly diagnose?: (() => Promise<Diagnosis | null>) | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly patience?: Patience;
   readonly signal?: AbortSignal | undefined;
   readonly intervalMs?: number;
 };
@@ -67,17 +69,10 @@ type ServiceRow = ProgressRow & { readonly details?: ContainerDetails };
  * @throws StackError with the causes and their fixes, on timeout or as soon as waiting cannot help
  */
 export async function waitForHealthyServices(options: HealthWaitOptions): Promise<void> {
-  const {
-    platform,
-    project,
-    services,
-    progress,
-    ready,
-    signal,
-    timeoutMs = stackTimeoutMs,
-    intervalMs = 400,
-  } = options;
-  const deadline = performance.now() + timeoutMs;
+  const { platform, project, services, progress, ready, signal, patience, intervalMs = 400 } = options;
+  const startedAt = performance.now();
+  let timeoutMs = limitWait(options.timeoutMs ?? stackTimeoutMs, patience);
+  const isOverdue = (): boolean => performance.now() - startedAt > timeoutMs;
   const assertNoLastingCause = scheduleDiagnoses(options.diagnose);
   progress.step('health');
 
@@ -85,7 +80,7 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
     signal?.throwIfAborted();
     // An engine under load may time out once and then respond.
     const listing = await platform.list(project.name).catch((error: unknown) => {
-      if (!(error instanceof StackError) || performance.now() > deadline) throw error;
+      if (!(error instanceof StackError) || isOverdue()) throw error;
       progress.detail(error.message);
     });
     if (listing === undefined) continue;
@@ -100,7 +95,10 @@ export async function waitForHealthyServices(options: HealthWaitOptions): Promis
     if (done) return progress.done(ready === undefined ? summary : 'the stack is ok');
 
     await options.assertMayRecover?.(containers);
-    if (performance.now() > deadline) {
+    if (isOverdue()) {
+      const moreMs = await extendWait(timeoutMs, patience);
+      timeoutMs += moreMs;
+      if (moreMs > 0) continue;
       const problem = `the stack is not healthy after ${formatStepDuration(timeoutMs)}`;
       throw new OutputError('timeout.condition', problem, await explainTimeout(options, lines, unhealthy));
     }

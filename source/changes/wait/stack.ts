@@ -8,6 +8,7 @@ import { listDeclaredJobs } from '../jobs/answers.ts';
 import type { ProgressReporter } from '../progress.ts';
 import type { Session } from '../session.ts';
 import { diagnoseProject } from './diagnosis.ts';
+import { createPatience } from './log-progress.ts';
 import { type AwaitedContainer, assertNoneFailed, waitUntilServing } from './readiness.ts';
 import { waitForHealthyServices } from './services.ts';
 
@@ -24,7 +25,15 @@ export async function waitForStack(
   { session, progress, signal }: { session: Session; progress: ProgressReporter; signal: AbortSignal },
 ): Promise<readonly string[]> {
   const { platform, env } = session.engine;
-  const context = { ...session.proof, platform, project, services, progress, signal };
+  const context = {
+    ...session.proof,
+    platform,
+    project,
+    services,
+    progress,
+    signal,
+    patience: createPatience(session),
+  };
   // Without `ready`, the wait is for healthy containers and not for the verdict.
   const mayDiagnose = context.ready !== undefined;
   const diagnose = mayDiagnose ? () => diagnoseProject(project.name, session.openDependencies) : undefined;

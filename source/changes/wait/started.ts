@@ -19,6 +19,7 @@ import type { PreparedChange } from '../compose/prepare.ts';
 import { type ChangeProgress, OutputError } from '../progress.ts';
 import { pollMembers, type Session, withMembers } from '../session.ts';
 import { describeCause, lastingSummary, toDiagnosis } from './diagnosis.ts';
+import { createPatience } from './log-progress.ts';
 import { type AwaitedContainer, createAcceptanceCheck, waitUnlessFailing, waitUntilServing } from './readiness.ts';
 import { waitForOkVerdict, waitUnlessLasting } from './stack-healthy.ts';
 
@@ -43,11 +44,17 @@ export async function waitForStarted(
     return waitUntilServing(session, started, progress);
 
   const { signal } = progress;
+  const patience = createPatience(session);
   return withMembers(session, (dependencies) => {
     async function wait(stopped: AbortSignal): Promise<readonly string[]> {
       const unread = await waitUntilServing(session, started, { ...progress, signal: stopped });
       await waitUnlessFailing(platform, started, acceptance, (failed) =>
-        waitForMembers(change, members, { dependencies, signal: AbortSignal.any([failed, stopped]) }, progress),
+        waitForMembers(
+          change,
+          members,
+          { dependencies, patience, signal: AbortSignal.any([failed, stopped]) },
+          progress,
+        ),
       );
       return unread;
     }

@@ -11,7 +11,6 @@ import { flatten } from '../../changes/steps/kinds.ts';
 import type { Result } from '../../changes/steps/step.ts';
 import { listComposeProfiles, servicesInAnyProfile } from '../../platform/compose/compose-file.ts';
 import { readServiceContainers } from '../../platform/compose/project/find.ts';
-import { stackTimeoutMs } from '../../systems/contract/actions/ready.ts';
 import { startsStatefulServer } from '../../systems/find/recognise.ts';
 import { confirm, propose } from '../change/confirm.ts';
 import type { UpContext } from './options.ts';
@@ -54,7 +53,7 @@ function openSession(context: UpContext): Session {
     openDependencies,
     setup,
     waitTimeoutMs: context.waitTimeout,
-    proof: { ready, timeoutMs: timeoutMs ?? Math.min(stackTimeoutMs, context.waitTimeout ?? stackTimeoutMs) },
+    proof: { ready, timeoutMs },
   };
 }
 

@@ -161,8 +161,8 @@ function findError(lines: readonly TimedLine[], texts: readonly string[]): strin
 
 /** Matches the dates and times with which loggers begin a line, such as `2027-01-09T12:00:01.123Z`. */
 const timePattern = /\d+[-/]\d+[-/]\d+T?|\d+:\d\d:\d\d(?:[.,]\d+)?Z?|"(?:time|ts|timestamp)":[\d.]+/g;
-/** Matches `17/200`, `17 of 200` and `8 %`. */
-const sharePattern = /\b\d+(?: ?\/ ?| of )\d+\b|\d ?%/;
+/** Matches `17/200`, `17 of 200`, `8 %`, and the reports of PostgreSQL's recovery (log_startup_progress_interval). */
+const sharePattern = /\b\d+(?: ?\/ ?| of )\d+\b|\d ?%|, elapsed time: \d/;
 /** A line need not be a recognised error to be no progress. */
 const troublePattern = /\b(?:error|exception|fatal|failed|cannot|could not|unable to)\b/i;
 const troublePhases: readonly (Phase | undefined)[] = ['error', 'waiting', 'crashed'];

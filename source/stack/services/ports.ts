@@ -268,14 +268,17 @@ function isStillStarting(input: Input): boolean {
 export function showsProgress({ container, observed }: ServiceInput): boolean {
   if (!observed?.log || observed.listeners === null) return false;
   const { log, listeners, closedMs } = observed;
-  const { phase, announcedPorts, hasAnswered, progressMs = Number.POSITIVE_INFINITY } = log;
+  const { announcedPorts, hasAnswered } = log;
   const isAnnounced = listExpectedPorts(container).some((port) => announcedPorts.includes(port));
   const hasServed = closedMs !== null || hasAnswered || isAnnounced;
   const isListening = [...listeners.open, ...listeners.loopback].some(
     (port) => isOwnPort(port) || announcedPorts.includes(port),
   );
-  return !hasServed && !isListening && phase !== 'error' && phase !== 'crashed' && progressMs < patienceMs.starting;
+  return !hasServed && !isListening && hasRecentProgress(log);
 }
+
+export const hasRecentProgress = ({ phase, progressMs = Number.POSITIVE_INFINITY }: LogSigns): boolean =>
+  phase !== 'error' && phase !== 'crashed' && progressMs < patienceMs.starting;
 
 const mayHaveServed = ({ closedMs, log }: ServiceObservation): boolean =>
   closedMs !== null || (log !== null && (log.hasAnswered || log.announcedPorts.length > 0));

@@ -5,6 +5,7 @@ import { after, createProject, job, server } from '../../changes/compose/own-pro
 import { database, sql } from '../../changes/compose/shop.ts';
 import { applicationService } from '../../evidence/errors/application.ts';
 import { withActions } from '../../helpers/action-driver.ts';
+import { runCli } from '../../helpers/cli.ts';
 import { freePort } from '../../helpers/programs.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
@@ -128,6 +129,21 @@ if (runsLongScenarios()) {
     const { code: exitCode, stderr } = await project.paws('start');
     expect(exitCode, stderr).toBe(0);
     expect((await project.status()).containers).toMatchObject([{ serviceState: 'serving' }]);
+  });
+
+  test('a start waits for init scripts of over 3 minutes, up to --wait-timeout', { timeout: 480_000 }, async () => {
+    const seed = 'for part in $$(seq 40); do echo "loading part $$part"; sleep 5; done';
+    const entrypoint = ['sh', '-c', `${seed}; exec docker-entrypoint.sh postgres`];
+    const project = create({ db: { ...(await database()), init: true, entrypoint, healthcheck: { disable: true } } });
+    const impatient = await project.paws('up . --wait-timeout 5s');
+    expect(impatient).toMatchObject({ code: 1, stderr: expect.stringContaining('timed out after 5 s') });
+
+    await project.compose('kill');
+    // `project.paws` allows only a little more than the usual wait.
+    const options = { cwd: project.folder, env: { PAWS_PROJECT: undefined }, timeoutMs: 400_000 };
+    const { code, stderr } = await runCli(['up', '.', '--yes'], options);
+    expect(code, stderr).toBe(0);
+    expect(await sql(project, 'select 1')).toBe('1');
   });
 
   test('a restart goes on to other services after one that does not serve, and then fails', async () => {

@@ -45,6 +45,25 @@ test('a quorum that forms ends the wait', async () => {
   await expect(wait(silent, minority, createState(['ok', 'ok', 'timeout'], true))).resolves.toBeUndefined();
 });
 
+test.each([
+  ['no progress', 3_600_000, 0, [180_000]],
+  ['progress for a while', 3_600_000, 2, [180_000, 30_000, 30_000]],
+  ["progress up to the user's limit", 220_000, Infinity, [180_000, 30_000, 10_000]],
+  ['a limit below the usual time', 5_000, Infinity, [5_000]],
+])('a wait with %s', async (_, limitMs, progressCount, expected) => {
+  const waits: number[] = [];
+  async function waitUntil(isMet: (state: StackState) => boolean, { timeoutMs }: { timeoutMs: number }) {
+    isMet(minority);
+    waits.push(timeoutMs);
+    throw new StackError('timeout.condition', 'timed out');
+  }
+  const patience = { limitMs, showsProgress: async () => waits.length <= progressCount };
+  const context = { dependencies: { waitUntil }, patience } as unknown as ActionRunContext;
+  const seconds = expected.reduce((sum, ms) => sum + ms) / 1_000;
+  await expect(waitUntilReady(context, serversGoal, { since: 0 })).rejects.toThrow(`after ${seconds} s`);
+  expect(waits).toEqual(expected);
+});
+
 test('a problem counts only if it is new or has become worse, and only a poll after the change counts', () => {
   function withProblem(level: 'degraded' | 'down', member: string): StackState {
     const reasons = [createReason('etcd.member-down', level, member, `${member} is ${level}`)];

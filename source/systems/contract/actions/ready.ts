@@ -13,6 +13,7 @@ import { drillProblemsOf, type Finding, problemsOf, serverProblemsOf } from '../
 import { isSameFinding } from '../../../model/member-reasons.ts';
 import type { StackState } from '../../../model/view.ts';
 import type { SystemOperations } from './operations.ts';
+import { extendWait, limitWait, type Patience } from './patience.ts';
 import { containerRowOfTarget, listedMemberOfTarget, memberOfTarget } from './targets.ts';
 import type { ActionRunContext, ActionTarget } from './types.ts';
 
@@ -47,11 +48,12 @@ export function findObstacle(goal: Goal, state: StackState, baseline: Baseline =
 export const isReady = (goal: Goal, state: StackState, baseline?: Baseline): boolean =>
   findObstacle(goal, state, baseline) === null;
 
-export type WaitContext = Pick<ActionRunContext, 'dependencies' | 'signal'> & Partial<Pick<ActionRunContext, 'log'>>;
+export type WaitContext = Pick<ActionRunContext, 'dependencies' | 'signal'> &
+  Partial<Pick<ActionRunContext, 'log'>> & { readonly patience?: Patience };
 
 /** Logs a lasting obstacle, and at the end the problems that it has ignored. @throws StackError `timeout` */
 export async function waitUntilReady(
-  { dependencies, signal, log = () => {} }: WaitContext,
+  { dependencies, signal, log = () => {}, patience }: WaitContext,
   goal: Goal,
   baseline: Baseline,
 ): Promise<StackState> {
@@ -63,11 +65,16 @@ export async function waitUntilReady(
     return obstacle === null;
   }
 
-  const { what, timeoutMs } = goal;
-  const after = await dependencies.waitUntil(check, { timeoutMs, what, signal }).catch((error: unknown) => {
-    if (!(error instanceof StackError) || error.kind !== 'timeout' || obstacle === null) throw error;
-    throw new StackError(error.code, `${error.message}: ${obstacle}; \`paws-top status\` shows the cause`);
-  });
+  const { what } = goal;
+  const wait = (timeoutMs: number, totalMs = timeoutMs): Promise<StackState> =>
+    dependencies.waitUntil(check, { timeoutMs, what, signal }).catch(async (error: unknown) => {
+      if (!(error instanceof StackError) || error.kind !== 'timeout' || obstacle === null) throw error;
+      const moreMs = await extendWait(totalMs, patience);
+      if (moreMs > 0) return wait(moreMs, totalMs + moreMs);
+      const problem = `timed out after ${totalMs / 1_000} s waiting until ${what}: ${obstacle}`;
+      throw new StackError(error.code, `${problem}; \`paws-top status\` shows the cause`);
+    });
+  const after = await wait(limitWait(goal.timeoutMs, patience));
   for (const { text } of goal.listProblems(after)) log(`as before: ${text}`);
   return after;
 }

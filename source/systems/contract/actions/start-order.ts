@@ -1,10 +1,12 @@
 /** The types with which a system orders the start of its members, so that the newest data survives. */
+
 import type { SystemName } from '../../../base/topology.ts';
 import type { MemberAccess } from '../../../model/access.ts';
 import type { Danger, DataDoubt } from '../../../model/guard.ts';
 import type { ContainerDetails } from '../../../platform/container.ts';
 import type { FileEntry, FileReading } from '../../../platform/files.ts';
 import type { ReadContainerFile } from '../../find/discovery-types.ts';
+import type { Patience } from './patience.ts';
 import type { ActionRunContext } from './types.ts';
 
 /** A member before a start, whether or not it has a container. Holds secrets. Every read throws StackError. */
@@ -39,7 +41,9 @@ export type StoredMember = {
   findAccess(): Promise<MemberAccess | null>;
 };
 
-export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal' | 'isAccepted'>;
+export type StartContext = Pick<ActionRunContext, 'dependencies' | 'log' | 'signal' | 'isAccepted'> & {
+  readonly patience?: Patience;
+};
 
 /** `saveData` keeps what the containers have now as an automatic snapshot. */
 export type TaskContext = StartContext & { saveData(containers: readonly string[]): Promise<void> };

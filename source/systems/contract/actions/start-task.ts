@@ -1,6 +1,7 @@
 /** The step of an ordered start that waits for the first members, before the others may follow. */
 import { StackError } from '../../../base/errors.ts';
 import { createObstacleReporter, repeatUntil } from '../../../base/wait.ts';
+import { extendWait, limitWait } from './patience.ts';
 import { type StartTask, startTaskTimeoutMs, type TaskContext } from './start-order.ts';
 
 type Step = {
@@ -14,7 +15,7 @@ type Step = {
 
 export function createStartTask({ what, findObstacle, fix }: Step): StartTask {
   async function run(context: TaskContext): Promise<void> {
-    const { dependencies, log, signal } = context;
+    const { dependencies, log, signal, patience } = context;
     const report = createObstacleReporter(log);
     async function check(): Promise<string | null> {
       await dependencies.refresh();
@@ -23,11 +24,19 @@ export function createStartTask({ what, findObstacle, fix }: Step): StartTask {
       return obstacle;
     }
 
-    const limits = { intervalMs: 250, timeoutMs: startTaskTimeoutMs, signal };
-    const obstacle = await repeatUntil(check, (found) => found === null, limits);
-    if (obstacle === null) return;
-    signal.throwIfAborted();
-    const problem = `timed out after ${startTaskTimeoutMs / 1_000} s waiting until ${what}: ${obstacle}`;
+    let obstacle: string | null = null;
+    let waitedMs = 0;
+    for (
+      let timeoutMs = limitWait(startTaskTimeoutMs, patience);
+      timeoutMs > 0;
+      timeoutMs = await extendWait(waitedMs, patience)
+    ) {
+      obstacle = await repeatUntil(check, (found) => found === null, { intervalMs: 250, timeoutMs, signal });
+      if (obstacle === null) return;
+      signal.throwIfAborted();
+      waitedMs += timeoutMs;
+    }
+    const problem = `timed out after ${waitedMs / 1_000} s waiting until ${what}: ${obstacle}`;
     throw new StackError('timeout.condition', `${problem}; ${fix}`);
   }
   return { what, run };
