@@ -1,6 +1,6 @@
 import { globSync, readdirSync, readFileSync } from 'node:fs';
 import Docker from 'dockerode';
-import { openCgroupUsageReader } from '../../source/platform/docker/cgroup.ts';
+import { type CgroupUsageReader, openCgroupUsageReader } from '../../source/platform/docker/cgroup.ts';
 
 /** Kernel ticks per second, as /proc counts processor time; 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
@@ -59,20 +59,28 @@ export function cpuMeter(pids: readonly number[]): () => number {
 export async function containersCpuMeter(): Promise<() => number> {
   const docker = new Docker();
   const running = await docker.listContainers();
-  const inspected = await Promise.all(running.map(({ Id }) => docker.getContainer(Id).inspect()));
-  const readers = inspected.map(({ Id, Name, State }) => {
-    const reader = openCgroupUsageReader(Id, State.Pid);
-    if (reader === null)
-      throw new Error(`cannot read the cgroup of ${Name}; run the benchmark on the engine's machine`);
-    return reader;
-  });
-  const readMs = (): number => readers.reduce((sum, reader) => sum + reader.read().cpuNs / 1e6, 0);
-  const before = readMs();
+  // A container may be removed at any time, and then counts no more than an exited thread.
+  const inspected = await Promise.allSettled(running.map(({ Id }) => docker.getContainer(Id).inspect()));
+  const readers = inspected
+    .filter((result) => result.status === 'fulfilled')
+    .flatMap(({ value }) => openCgroupUsageReader(value.Id, value.State.Pid) ?? []);
+  if (readers.length === 0 && running.length > 0)
+    throw new Error("cannot read the containers' cgroups; run the benchmark on the engine's machine");
+
+  const before = readers.map(readContainerCpuMs);
   return () => {
-    const usedMs = readMs() - before;
+    const usedMs = readers.map((reader, index) => readContainerCpuMs(reader) - (before[index] ?? 0));
     for (const reader of readers) reader.close();
-    return usedMs;
+    return usedMs.filter(Number.isFinite).reduce((sum, ms) => sum + ms, 0);
   };
+}
+
+function readContainerCpuMs(reader: CgroupUsageReader): number {
+  try {
+    return reader.read().cpuNs / 1e6;
+  } catch {
+    return Number.NaN; // the container has exited
+  }
 }
 
 function read(path: string): string | null {
