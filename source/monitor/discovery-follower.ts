@@ -4,7 +4,7 @@ import { failIfHung } from '../base/timeout.ts';
 import type { Container } from '../base/topology.ts';
 import type { DiscoveredStack } from '../model/access.ts';
 import type { ContainerEvent } from '../platform/container.ts';
-import { type PollHints, refreshIntervalMs } from '../systems/clients/connection.ts';
+import type { PollHints } from '../systems/clients/connection.ts';
 import { createDeferredCall } from './deferred-call.ts';
 import { discoveryKeyOf, isWithoutContainers, mergeDiscovery, updateContainerStates } from './merge-discovery.ts';
 import type { PlatformWatcher } from './platform-watch.ts';
@@ -12,8 +12,8 @@ import type { Supervisor } from './supervisor.ts';
 import type { MonitorOptions } from './types.ts';
 
 const fileCheckIntervalMs = 1_000;
-/** A healthy, unchanged stack is discovered again after this long, which is at every third ping of the engine. */
-const unchangedRediscoveryMs = 14_000;
+/** A healthy, unchanged stack is discovered again after this long, at a ping of the engine. */
+const unchangedRediscoveryMs = { normal: 14_000, idle: 84_000 };
 
 type Options = Pick<MonitorOptions, 'discover' | 'followsProject' | 'now'>;
 
@@ -108,9 +108,8 @@ export class DiscoveryFollower {
     const { details, uninspected } = watch;
     if (uninspected.length > 0) return true;
     const isSame = details.length === last.details.length && details.every((entry, at) => entry === last.details[at]);
-    return (
-      !isSame || this.#options.now() - last.at >= refreshIntervalMs(unchangedRediscoveryMs, this.#listener.readHints())
-    );
+    const maxAgeMs = this.#listener.readHints().isIdle ? unchangedRediscoveryMs.idle : unchangedRediscoveryMs.normal;
+    return !isSame || this.#options.now() - last.at >= maxAgeMs;
   }
 
   /**
