@@ -15,6 +15,8 @@ type ChartedClient = { readonly name: string; attempts(): readonly WriteAttempt[
 /** Times the phases of each system's recovery from the injection. Its inputs are monotonic ms. */
 class RecoveryClock {
   injectedAt: number | null = null;
+  /** When the test writes stopped. The silence after that is no outage. */
+  writtenUntil: number | null = null;
   readonly #plan: DrillPlan;
   readonly #begunAt: number;
   readonly #signals: FailoverSignal[] = [];
@@ -51,7 +53,8 @@ class RecoveryClock {
 
     const attempts = ledger.attempts();
     const acked = new Set(attempts.filter(({ outcome }) => outcome === 'acked').map(({ id }) => id));
-    const tally = tallyWrites({ attempts, read: acked, injectedAt, from: this.#begunAt, to: performance.now() });
+    const to = this.writtenUntil ?? performance.now();
+    const tally = tallyWrites({ attempts, read: acked, injectedAt, from: this.#begunAt, to });
     return this.phasesOf(ledger.system, tally.writableAt);
   }
 
@@ -154,6 +157,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
     },
     /** Begins a stage. `waiting` says what the drill now waits for, such as "connections to the members". */
     enter(next: DrillStage, waiting: string): void {
+      if (next === 'reading') clock.writtenUntil ??= performance.now();
       stage = next;
       waitsFor = waiting;
       publish();
