@@ -132,6 +132,7 @@ const bundles = [
     entryPoints: [
       { in: 'source/cli.ts', out: 'cli' },
       { in: 'source/logs/finder/finder-worker.ts', out: 'finder-worker' },
+      { in: 'source/ledger/thread/ledger-worker.ts', out: 'ledger-worker' },
     ],
     outdir: 'dist/bundle',
     splitting: true,

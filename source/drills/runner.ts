@@ -21,7 +21,7 @@ export type DrillRunner = {
   facts(): StackFacts;
   run(
     plan: DrillPlan,
-    runOptions: Pick<DrillRunOptions, 'perSecond' | 'workload' | 'onProgress' | 'signal'> & {
+    runOptions: Pick<DrillRunOptions, 'perSecond' | 'workload' | 'onProgress' | 'signal' | 'createLedgerThread'> & {
       /** If absent or empty, the project's applications are used. */
       readonly apps?: readonly HealthCheckedApp[] | Promise<readonly HealthCheckedApp[]>;
     },

@@ -12,6 +12,15 @@ import type { DrillPlan } from '../systems/contract/drills/types.ts';
 import { createLedger } from './ledger.ts';
 import { findBackendSystem, measuredSystems, proxyWriteSupportOf, writeSupportOf } from './measured-systems.ts';
 
+/** Decides in which thread a ledger runs. */
+export type LedgerOpener = {
+  readonly openLedger: typeof openLedger;
+  readonly openIndirectLedger: typeof openIndirectLedger;
+};
+export const localLedgerOpener: LedgerOpener = { openLedger, openIndirectLedger };
+
+type DrillLedgerOptions = LedgerOptions & { readonly platform: Platform; readonly opener?: LedgerOpener | undefined };
+
 /** Creates a system's ledger, using only that system's members from `access`. Does not connect yet. */
 export async function openLedger(system: MeasuredSystem, options: LedgerOptions): Promise<Ledger> {
   const access = [...findReachableMembers(system, options.access)];
@@ -32,9 +41,9 @@ export function replaceInPlace(access: MemberAccess[], current: readonly MemberA
  */
 export async function openLedgerThroughProxy(
   proxy: MeasuredSystem,
-  options: LedgerOptions & { readonly platform: Platform },
+  options: DrillLedgerOptions,
 ): Promise<Ledger | null> {
-  const { platform } = options;
+  const { platform, opener = localLedgerOpener } = options;
   const backend = findBackend(proxy, options.access);
   const direct = findReachableMembers(backend, options.access);
   const containers = await platform.list(
@@ -48,7 +57,12 @@ export async function openLedgerThroughProxy(
 
   const access = (await proxyWriteSupportOf(proxy)?.connections(proxies, direct)) ?? [];
   if (access.length === 0) return null;
-  return openIndirectLedger(proxy, backend, { ...options, run: toLedgerRunId(proxy, options.run), access }, direct);
+  return opener.openIndirectLedger(
+    proxy,
+    backend,
+    { ...options, run: toLedgerRunId(proxy, options.run), access },
+    direct,
+  );
 }
 
 /** Creates a ledger that writes through `options.access`, and reads back from the `direct` members of `backend`. */
@@ -126,10 +140,7 @@ export const findReachableMembers = (
   access.filter((item) => item.member.system === system && (item.postgres ?? item).endpoint !== null);
 
 /** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
-async function tryOpenProxyLedger(
-  system: MeasuredSystem,
-  options: LedgerOptions & { readonly platform: Platform },
-): Promise<Ledger | string> {
+async function tryOpenProxyLedger(system: MeasuredSystem, options: DrillLedgerOptions): Promise<Ledger | string> {
   try {
     const ledger = await openLedgerThroughProxy(system, options);
     return ledger ?? `found no way to write to ${findBackend(system, options.access)} through it`;
@@ -142,14 +153,15 @@ async function tryOpenProxyLedger(
 /** Opens a ledger for each system that the drill measures. A proxy that cannot be measured is left out. */
 export async function openLedgers(
   plan: DrillPlan,
-  options: LedgerOptions & { readonly platform: Platform },
+  options: DrillLedgerOptions,
   onClose: (close: () => void) => void,
   onUnmeasured: (proxy: string, obstacle: string) => void,
 ): Promise<readonly Ledger[]> {
+  const { opener = localLedgerOpener } = options;
   const ledgers: Ledger[] = [];
   for (const system of measuredSystems().filter((name) => plan.drill.expects[name] !== undefined)) {
     const isProxy = proxyWriteSupportOf(system) !== null;
-    const ledger = await (isProxy ? tryOpenProxyLedger(system, options) : openLedger(system, options));
+    const ledger = await (isProxy ? tryOpenProxyLedger(system, options) : opener.openLedger(system, options));
     if (typeof ledger === 'string') {
       onUnmeasured(system, ledger);
       continue;

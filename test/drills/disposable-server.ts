@@ -5,6 +5,8 @@ import { accessTo } from '../systems/fake-server.ts';
 
 /** A standalone server from one of the shipped images, without a password. It is removed after the test file. */
 export type ThrowAwayServer = {
+  /** The id of its container. */
+  readonly id: string;
   readonly access: MemberAccess;
   /** The server's IP address on the engine's default network. */
   readonly address: string;
@@ -87,6 +89,7 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
   const { NetworkSettings } = await container.inspect();
   const memberAccess = accessTo(Number(NetworkSettings.Ports[`${port}/tcp`]?.[0]?.HostPort), system);
   return {
+    id: container.id,
     access: { ...memberAccess, member: { ...memberAccess.member, name } },
     address: NetworkSettings.Networks.bridge?.IPAddress ?? '',
     query: runQuery,

@@ -1,8 +1,11 @@
+import { execFileSync } from 'node:child_process';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../source/ledger/ledgers.ts';
 import { tallyWrites } from '../../source/ledger/tally.ts';
+import { createLedgerThread } from '../../source/ledger/thread/ledger-thread.ts';
 import type { MemberAccess } from '../../source/model/access.ts';
 import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/model/drills/ledger.ts';
+import { closeSessions } from '../../source/systems/postgres/shutdown/open-sessions.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { eventually } from '../helpers/stack.ts';
 import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './disposable-server.ts';
@@ -29,6 +32,44 @@ const idsOf = (attempts: readonly WriteAttempt[]) => attempts.map(({ id }) => id
 let postgres: ThrowAwayServer;
 beforeAll(async () => {
   postgres = await throwAwayPostgres('alone');
+});
+
+test("a ledger in its own thread writes while the screen's thread is blocked, and gives up its sessions when asked", async () => {
+  const thread = createLedgerThread();
+  onTestFinished(thread.close);
+  const options = { access: [postgres.access], run: 'thread', perSecond: 20, timeoutMs: 30_000, maxAttempts: 5000 };
+  const ledger = await thread.openLedger('patroni', options);
+  await ledger.open();
+  ledger.start();
+  await waitForAcks(ledger, 1);
+
+  const waitForWrites = `do $$ declare wanted bigint := (select count(*) + 5 from pg_largeobject_metadata);
+    begin while (select count(*) from pg_largeobject_metadata) < wanted loop perform pg_sleep(0.05); end loop; end $$`;
+  const blockedAt = performance.now();
+  execFileSync('docker', ['exec', postgres.id, 'psql', '-h', '/tmp', '-U', 'postgres', '-c', waitForWrites], {
+    timeout: 60_000,
+  });
+  const unblockedAt = performance.now();
+
+  const pids = await postgres.query(
+    "select string_agg(pid::text, ',') from pg_stat_activity where application_name = 'paws-top'",
+  );
+  closeSessions(pids.split(',').map(Number));
+  await expect
+    .poll(() => postgres.query(`select count(*) from pg_stat_activity where pid in (${pids})`), { timeout: 20_000 })
+    .toBe('0');
+
+  await ledger.stop();
+  const acked = ledger.attempts().filter(({ outcome }) => outcome === 'acked');
+  const duringBlock = acked.filter(({ sentAt, endedAt }) => sentAt > blockedAt && Number(endedAt) < unblockedAt);
+  expect(duringBlock.length).toBeGreaterThanOrEqual(3);
+  expect([...(await ledger.read('alone'))].sort()).toEqual(idsOf(acked));
+  await expect(ledger.read('absent')).rejects.toMatchObject({ name: 'StackError', code: 'unreachable' });
+  await ledger.clean();
+  expect(await postgres.query(markersSql('ledger:thread'))).toBe('');
+
+  await thread.close();
+  await expect(ledger.stop()).rejects.toMatchObject({ code: 'internal' });
 });
 
 describe('a commit that waits for a standby that never confirms', () => {

@@ -12,6 +12,7 @@ import { chooseScope, narrowStateToScope, narrowStateToSubjects } from '../../dr
 import { listSubjects } from '../../drills/plan/subjects.ts';
 import { holdFaultOnScreen } from '../../drills/run/screen-hold.ts';
 import { createDrillRunner } from '../../drills/runner.ts';
+import { createLedgerThread } from '../../ledger/thread/ledger-thread.ts';
 import type { StackState } from '../../model/view.ts';
 import { withAppWait } from '../../systems/contract/drills/durations.ts';
 import type { Drill, DrillPlan } from '../../systems/contract/drills/types.ts';
@@ -49,7 +50,10 @@ export function createScopedDrills(
   }
 
   return {
-    runner: { refresh: runner.refresh, run: (plan, runOptions) => selectRunner(plan).runner.run(plan, runOptions) },
+    runner: {
+      refresh: runner.refresh,
+      run: (plan, runOptions) => selectRunner(plan).runner.run(plan, { ...runOptions, createLedgerThread }),
+    },
     hold: (hold) => holdFaultOnScreen({ ...selectRunner(hold.plan), ...hold }),
     plans(state, member, apps) {
       const inputs = [state, member, runner.facts()];

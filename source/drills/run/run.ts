@@ -110,7 +110,9 @@ async function performDrill(session: DrillSession): Promise<DrillReport> {
   const access = await context.discoverMembers();
   const timeoutMs = Math.round(attemptTimeoutMs * latencyMultiplier());
   const ledgerOptions = { access, run, perSecond, timeoutMs, maxAttempts };
-  const ledgers = await openLedgers(plan, { ...ledgerOptions, platform }, onClose, (subject, text) =>
+  const opener = session.createLedgerThread?.();
+  onClose(() => opener?.close());
+  const ledgers = await openLedgers(plan, { ...ledgerOptions, platform, opener }, onClose, (subject, text) =>
     session.onUnmeasured({ subject, obstacle: { text, alternative: leaveOutProxy } }),
   );
   const monitor = await context.openMonitor();

@@ -4,6 +4,7 @@ import type { AppProbe } from '../../application/probe.ts';
 import type { Workload, WorkloadSettings } from '../../application/workload/workload.ts';
 import type { HealthCheckedApp } from '../../base/app.ts';
 import type { Journal } from '../../journal/journal.ts';
+import type { LedgerThread } from '../../ledger/thread/ledger-thread.ts';
 import type { MemberAccess } from '../../model/access.ts';
 import type { Ledger } from '../../model/drills/ledger.ts';
 import type { StackState } from '../../model/view.ts';
@@ -32,6 +33,8 @@ export type DrillRunOptions = {
   readonly journal: Journal;
   /** The command line that starts this program as the watchdog. */
   readonly watchdogArgv: readonly string[];
+  /** Moves the test writes off this thread, for a caller that keeps it busy. */
+  readonly createLedgerThread?: (() => LedgerThread) | undefined;
   /** The rate of the test writes. */
   readonly perSecond: number;
   readonly apps: () => Promise<readonly HealthCheckedApp[]>;

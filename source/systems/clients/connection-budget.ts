@@ -14,6 +14,7 @@ import dns from 'node:dns/promises';
 import { isIP, type Socket } from 'node:net';
 import { ignoreError } from '../../base/debug.ts';
 import { isSocketDirectory } from '../../base/members.ts';
+import { inEveryThread } from '../../base/threads.ts';
 import { isTunnel } from '../../base/topology.ts';
 import type { HeldBack } from '../../model/drills/outage.ts';
 import type { Endpoint } from '../../platform/platform.ts';
@@ -90,9 +91,9 @@ const anyAddress: readonly string[] = [];
 const activeShares = new Map<string, Share>();
 
 /** Ends the present pause of each share. Call it after an undo, which a proxy's old connections may not notice for long. */
-export function allowExtraConnection(): void {
+export const allowExtraConnection = inEveryThread('allowExtraConnection', () => {
   for (const share of activeShares.values()) share.skipsPause = true;
-}
+});
 
 /** One share of one endpoint's budget. It exists while it has connections. */
 class Share {

@@ -1,4 +1,5 @@
 /** Recognises paws-top's own statements and logins in a server's statistics and log, which do not name the client. */
+import { inEveryThread } from '../../base/threads.ts';
 
 /** The prefix of paws-top's monitoring statements. pg_stat_statements may keep it in the text that it lists. */
 export const ownStatementTag = '/* paws-top */ ';
@@ -9,9 +10,11 @@ const signatureLength = { min: 20, max: 120 };
 
 const sentTexts = new Map<string, { readonly text: string; signatures?: readonly string[] }>();
 
+const addSentText = inEveryThread('addSentText', (kind: string, text: string) => void sentTexts.set(kind, { text }));
+
 /** Remembers one text for each `kind`, a key shared by statements that differ only in their values. */
 export function rememberOwnStatement(kind: string, text: string): void {
-  if (sentTexts.size < maxTexts && !sentTexts.has(kind)) sentTexts.set(kind, { text });
+  if (sentTexts.size < maxTexts && !sentTexts.has(kind)) addSentText(kind, text);
 }
 
 /**
@@ -40,10 +43,14 @@ const maxRefusals = 300;
 const refusalWindowMs = 2_000;
 const refusals: Readonly<{ text: string; at: number }>[] = [];
 
+const addRefusal = inEveryThread('addRefusal', (text: string, at: number) => {
+  refusals.push({ text, at });
+  if (refusals.length > maxRefusals) refusals.shift();
+});
+
 /** Remembers the error with which PostgreSQL refused a login of paws-top. The server logs the same text. */
 export function rememberOwnRefusal(text: string): void {
-  refusals.push({ text, at: Date.now() });
-  if (refusals.length > maxRefusals) refusals.shift();
+  addRefusal(text, Date.now());
 }
 
 /** Whether a logged error is a refused login of paws-top. Each matches once, so a client's equal errors remain. */

@@ -4,6 +4,7 @@
  * Server").
  */
 
+import { inEveryThread } from '../../../base/threads.ts';
 import type { Endpoint } from '../../../platform/platform.ts';
 import { errorMessageOf, systemErrorCodeOf } from '../../clients/failures.ts';
 
@@ -33,17 +34,20 @@ export function registerOpenSession(endpoint: Endpoint, pid: number, release: ()
  * again. `pids` finds the sessions that reach the server at another address, as through HAProxy or a Service. A session
  * with the same pid on another server merely reconnects.
  */
-export function releaseSessions(endpoint: Endpoint, askedAt: number, pids: readonly number[] = []): void {
-  for (const session of sessions) {
-    const isOnServer = session.server === toServerKey(endpoint) || pids.includes(session.pid);
-    if (isOnServer && session.openedAt <= askedAt) session.release();
-  }
-}
+export const releaseSessions = inEveryThread(
+  'releaseSessions',
+  (endpoint: Endpoint, askedAt: number, pids: readonly number[] = []) => {
+    for (const session of sessions) {
+      const isOnServer = session.server === toServerKey(endpoint) || pids.includes(session.pid);
+      if (isOnServer && session.openedAt <= askedAt) session.release();
+    }
+  },
+);
 
 /** Ends this process's sessions with these server processes. */
-export function closeSessions(pids: readonly number[]): void {
+export const closeSessions = inEveryThread('closeSessions', (pids: readonly number[]) => {
   for (const { pid, release } of sessions) if (pids.includes(pid)) release();
-}
+});
 
 /** Whether the error means a shutdown. SQLSTATE 57P03 counts in any language, unless its text names a start or a recovery. */
 export const isShutdownRefusal = (error: unknown): boolean =>
