@@ -48,7 +48,7 @@ function tier(name: string, phase: Phase, files: string[]) {
   );
 }
 
-/** README.md describes the tiers. No test is retried unless it asks for that itself. */
+/** README.md describes the tiers. */
 export default defineConfig({
   cacheDir: '../node_modules/.vite',
   test: {

@@ -1,13 +1,16 @@
 /**
  * Kills the Patroni leader from the screen, beside a trace, and compares each reported downtime with that of an
- * independent client: `npm run bench -- leader-kill [--kills 10]`. Fails if the goal is missed.
+ * independent client: `npm run bench -- leader-kill [--kills 20]`. Fails unless every kill passes the end-to-end test,
+ * and differs by at most the test's tolerance, here without its allowance for the client's jitter.
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { execa } from 'execa';
+import { quantile } from './quantile.ts';
 
-const goalMs = 100;
-const { values } = parseArgs({ options: { kills: { type: 'string', default: '10' } } });
+const toleranceMs = 250;
+const { values } = parseArgs({ options: { kills: { type: 'string', default: '20' } } });
+const print = (line: string) => process.stdout.write(`${line}\n`);
 
 // The end-to-end test drives the screen and the client, and prints both figures.
 const { stdout, failed } = await execa(
@@ -22,9 +25,14 @@ const { stdout, failed } = await execa(
   },
 );
 
-const lines = [...stdout.matchAll(/^downtime: report (\d+) ms, observer (\d+) ms/gm)];
+const lines = [...stdout.matchAll(/^downtime: report (\d+) ms, observer (\d+) ms (.*)/gm)];
 const differencesMs = lines.map(([, reportMs, observerMs]) => Number(reportMs) - Number(observerMs));
-const withinGoal = differencesMs.filter((ms) => Math.abs(ms) <= goalMs).length;
-process.stdout.write(`report minus independent client: ${differencesMs.join(', ')} ms\n`);
-process.stdout.write(`within ${goalMs} ms: ${withinGoal} of ${values.kills}\n`);
-if (failed || withinGoal !== Number(values.kills)) process.exitCode = 1;
+print('report minus independent client:');
+for (const [index, [, , , conditions]] of lines.entries())
+  print(`${String(differencesMs[index]).padStart(6)} ms ${conditions}`);
+
+const sizesMs = differencesMs.map(Math.abs);
+const within = sizesMs.filter((ms) => ms <= toleranceMs).length;
+print(`median ${quantile(differencesMs, 0.5)} ms, largest ${Math.max(0, ...sizesMs)} ms`);
+print(`within ${toleranceMs} ms: ${within} of ${values.kills}`);
+if (failed || within !== Number(values.kills)) process.exitCode = 1;

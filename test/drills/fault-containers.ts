@@ -35,13 +35,20 @@ net.createServer((socket) => {
     if (word === 'datagrams') {
       const from = dgram.createSocket('udp4');
       let answers = 0, sent = 0;
-      from.on('message', () => answers++);
-      const timer = setInterval(() => {
-        for (let each = 0; each < 10; each++, sent++) from.send('?', 7001, address, () => {});
-        if (sent < Number(count)) return;
+      // Datagrams keep their order, so the echo of a batch's mark ends it. A stall then overflows no receive buffer.
+      const sendMark = () => from.send(String(sent), 7001, address, () => {});
+      const timer = setInterval(sendMark, 20);
+      from.on('message', (text) => {
+        if (String(text) === '?') answers++;
+        if (String(text) !== String(sent)) return;
+        if (sent < Number(count)) {
+          for (let each = 0; each < 50; each++, sent++) from.send('?', 7001, address, () => {});
+          return sendMark();
+        }
         clearInterval(timer);
-        setTimeout(() => { from.close(); socket.write(answers + '\\n'); }, 300);
-      }, 5);
+        from.removeAllListeners('message').close();
+        socket.write(answers + '\\n');
+      });
     }
   });
 }).listen(7000);

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import type { HostLoad } from '../../source/model/drills/report.ts';
 import { containerOf, docker, eventually, project } from '../helpers/stack.ts';
 import { checkSpeedGoal } from '../helpers/time-limits.ts';
 
@@ -83,13 +84,21 @@ export function longestGap(acks: readonly number[], since: number): number {
  * Asserts that paws-top's downtime is within `toleranceMs` of the longest gap between an observer's sorted times of
  * success. Load can delay either end of that gap as much as it delayed the observer's other samples around it.
  */
-export function expectSameDowntime(outageMs: number | null, times: readonly number[], toleranceMs: number): void {
+export function expectSameDowntime(
+  outageMs: number | null,
+  times: readonly number[],
+  toleranceMs: number,
+  load?: HostLoad,
+): void {
   const gaps = times.slice(1).map((at, index) => at - (times[index] ?? at));
   const observedMs = Math.max(...gaps);
   const position = gaps.indexOf(observedMs);
   const around = gaps.filter((_, index) => index !== position && Math.abs(index - position) <= 20);
   const jitterMs = Math.max(...around) - 50; // the observers sample every 50 ms
-  const text = `downtime: report ${outageMs} ms, observer ${observedMs} ms with a jitter of ${jitterMs} ms`;
+  const loadText = load
+    ? `; event-loop delay ${load.eventLoopDelayMs} ms, ${load.runnablePerCore} runnable tasks per core`
+    : '';
+  const text = `downtime: report ${outageMs} ms, observer ${observedMs} ms with a jitter of ${jitterMs} ms${loadText}`;
   process.stdout.write(`${text}\n`);
   const differenceMs = Math.abs(observedMs - (outageMs ?? Number.NaN));
   expect(differenceMs, text).toBeLessThanOrEqual(toleranceMs + 2 * Math.max(0, jitterMs));

@@ -44,7 +44,7 @@ function reportDurations(modules: readonly TestModule[]): void {
   if (lines.length > 20) process.stdout.write(`\nThe longest files (${path} has all):\n${lines.slice(0, 20).join('')}`);
 }
 
-/** Prints failures as they occur, and at the end the retries, the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
+/** Prints failures as they occur, and at the end the run's duration and one line for scripts to parse: `Tests: 120 passed, 0 failed, 0 skipped`. */
 export const summary: Reporter = {
   // Vitest prints the details of failures only at the end, which a long run may never reach.
   onTestCaseResult(test: TestCase): void {
@@ -60,10 +60,6 @@ export const summary: Reporter = {
     const count = (state: string) => tests.filter((test) => test.result().state === state).length;
     // A file that fails to load, or an error outside any test, is a failure that no test reports.
     const unloaded = modules.filter((module) => module.errors().length > 0).length + errors.length;
-    const flaky = tests
-      .filter((test) => test.diagnostic()?.flaky === true)
-      .map((test) => `  ${test.fullName}\n    ${test.result().errors?.[0]?.message.slice(0, 4_000) ?? ''}\n`);
-    if (flaky.length > 0) process.stdout.write(`\nPassed only on retry:\n${flaky.join('')}`);
     const seconds = Math.round((Date.now() - began) / 1_000);
     process.stdout.write(
       `\n${Math.floor(seconds / 60)} min ${seconds % 60} s on ${availableParallelism()} cores${formatCpuUse()}\nTests: ${count('passed')} passed, ${count('failed') + unloaded} failed, ${count('skipped')} skipped\n`,

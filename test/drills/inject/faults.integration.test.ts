@@ -194,16 +194,13 @@ test('the undo reconnects a container that has exited meanwhile, but does not st
 });
 
 test('with 50 % packet loss in each direction, about a quarter of the requests are answered', async () => {
-  const share = async () => Number(await queryTestContainer('peer', `datagrams ${addressOf('victim')} 1000`)) / 1000;
+  const share = async () =>
+    Number(await queryTestContainer('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 30_000)) / 1000;
   const waitForNoLoss = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
   await waitForNoLoss();
   const { heal } = await injectFault({ kind: 'loss', percent: 50 });
-  // A stalled container loses more datagrams, so only a sample that is too low is repeated.
-  const left = await eventually(async () => {
-    const sample = await share();
-    expect(sample).toBeGreaterThan(0.18); // five standard deviations
-    return sample;
-  }, 10_000);
+  const left = await share();
+  expect(left).toBeGreaterThan(0.18); // five standard deviations
   expect(left).toBeLessThan(0.32);
   expect(await heal()).toEqual(['victim: network rules removed']);
   await waitForNoLoss();

@@ -13,12 +13,9 @@ beforeAll(ensureStack);
 
 /** The benchmark `leader-kill` asks for more than one drill. */
 const repeats = Number(process.env.PAWS_DRILLS ?? 1) - 1;
-/** On a saturated machine, the one write that ends the outage can be slow by chance. A bias fails both attempts. */
-const retry = { count: repeats === 0 ? 1 : 0, condition: /^downtime: report/ };
 
 test('a Patroni leader that is killed from the screen is replaced without data loss, and an independent client sees the same downtime', {
   repeats,
-  retry,
 }, async () => {
   usePrivateStateDir(); // a failed drill of an earlier test would keep the failover from counting as verified
   const client = await startIndependentClient();
@@ -78,7 +75,7 @@ test('a Patroni leader that is killed from the screen is replaced without data l
   expect(outageMs).toBeGreaterThan(250);
   const injectedAt = Date.parse(report.injectedAt ?? '');
   const recentAcks = acks.filter((at) => at >= injectedAt - 2_000);
-  expectSameDowntime(outageMs, recentAcks, 250);
+  expectSameDowntime(outageMs, recentAcks, 250, report.hostLoad);
 });
 
 test('nothing is left behind', async () => {
