@@ -16,7 +16,7 @@ import { quantile } from './quantile.ts';
 /** The words of a command are separated by spaces. `goal` limits the ratio to Compose's time. */
 type Row = {
   readonly ours: string;
-  readonly compose: string;
+  readonly compose: string | readonly string[];
   readonly goal?: number;
   readonly isBesideScreen?: true;
   /** A command of Compose that runs before each measurement. */
@@ -43,16 +43,26 @@ if (values.against === undefined || !(rounds > 0) || !sizes.every((size) => size
 }
 const builds = [resolve(values.against), cli].map((path) => ({ path, env: createOwnCache() }));
 
-const listReadingRows = (database: string, cache: string): readonly Row[] => [
+const toWords = (line: Row['compose']): readonly string[] => (typeof line === 'string' ? line.split(' ') : line);
+
+/** `login` sets a variable from one that the container has. */
+const execClient = (service: string, line: string, login?: string): Row['compose'] =>
+  login === undefined ? `exec ${service} ${line}` : ['exec', service, 'sh', '-c', `${login} exec ${line}`];
+
+const listReadingRows = (database: string, cache: string, logins: readonly string[] = []): readonly Row[] => [
   { ours: 'status', compose: 'ps' },
   { ours: 'status --line', compose: 'ps', goal: 1.5, isBesideScreen: true },
   { ours: 'logs --no-follow --tail 20', compose: 'logs --tail 20', goal: 2 },
   { ours: `logs --no-follow --tail 20 ${database}`, compose: `logs --tail 20 ${database}`, goal: 2 },
-  { ours: 'psql -c select(1)', compose: `exec ${database} psql -U postgres -c select(1)`, goal: 2 },
-  { ours: 'redis-cli ping', compose: `exec ${cache} redis-cli ping`, goal: 2 },
+  { ours: 'psql -c select', compose: execClient(database, 'psql -U postgres -c select', logins[0]), goal: 2 },
+  { ours: 'redis-cli ping', compose: execClient(cache, 'redis-cli ping', logins[1]), goal: 2 },
   { ours: 'env', compose: `port ${database} 5432` },
   { ours: `exec ${cache} true`, compose: `exec ${cache} true`, goal: 2 },
 ];
+const includedRows = listReadingRows('patroni1', 'redis1', [
+  'PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD',
+  'REDISCLI_AUTH=$REDIS_PASSWORD',
+]);
 const projectRows: readonly Row[] = [
   ...listReadingRows('db', 'cache'),
   { ours: 'exec without-script true', compose: 'exec without-script true', goal: 2 },
@@ -96,8 +106,8 @@ async function besideScreens<T>(cwd: string, flags: readonly string[], work: () 
 
 async function measureStack({ title, cwd, name, rows }: Stack): Promise<void> {
   const flags = name === undefined ? [] : ['--project', name];
-  const toCompose = (line: string): Subject => ({
-    argv: ['docker', 'compose', ...(name === undefined ? [] : ['--project-name', name]), ...line.split(' ')],
+  const toCompose = (line: Row['compose']): Subject => ({
+    argv: ['docker', 'compose', ...(name === undefined ? [] : ['--project-name', name]), ...toWords(line)],
     env: {},
   });
 
@@ -153,5 +163,5 @@ else
     title: 'included',
     cwd: '/',
     name: values.included,
-    rows: listReadingRows('patroni1', 'redis1'),
+    rows: includedRows,
   });
