@@ -23,7 +23,6 @@ import { build } from 'esbuild';
 import { bundledPackages, checkDeclaredPackages, findPackageFolder } from './bundled-packages.mjs';
 import { formatLauncher } from './launcher.mjs';
 import { formatLicences } from './licences.mjs';
-import { removeRedundantImports } from './redundant-imports.mjs';
 import { replacePlugin } from './replacements.mjs';
 import { buildStatusScript } from './status-script.mjs';
 
@@ -156,7 +155,6 @@ const [results] = await Promise.all([Promise.all(bundles), buildTestModule(), bu
   () => process.exit(1),
 );
 const metafiles = results.map(({ metafile }) => metafile);
-removeRedundantImports(metafiles[0]);
 // Remove the chunks of earlier builds. dist/ is not cleared first, because a running process may load chunks.
 // The paths are normalized, because the metafile has forward slashes on Windows too.
 const outputs = metafiles.flatMap((metafile) => Object.keys(metafile.outputs));
@@ -177,8 +175,5 @@ writeFileSync('dist/metafiles.json', JSON.stringify(metafiles));
 // etcd3 reads these files from ../proto, relative to its own code.
 cpSync('node_modules/etcd3/proto', 'dist/proto', { recursive: true });
 copyFileSync('test/demo/demo.paws', 'dist/demo.paws');
-// For each import, Node.js copies and parses the exports of the nearest package.json (package_json_reader.js). A
-// package.json without exports spares the bundle's chunks that work.
-writeFileSync('dist/bundle/package.json', '{ "type": "module" }\n');
 writeFileSync('dist/cli.js', formatLauncher(process.platform));
 chmodSync('dist/cli.js', 0o755);

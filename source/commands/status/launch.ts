@@ -1,7 +1,7 @@
 /**
- * Runs `status`, `exec` and the clients from a single bundled script (build/status-script.mjs), with a cache of V8's
- * compiled code. The cache is written on exit, so it includes the functions that V8 compiles lazily. That saves a fifth
- * of the CPU time, compared with Node's compile cache.
+ * Runs `status`, `logs`, `env`, `exec` and the clients from a single bundled script (build/status-script.mjs), with a
+ * cache of V8's compiled code. The cache is written on exit, so it includes the functions that V8 compiles lazily. That
+ * saves a fifth to a third of the CPU time, compared with Node's compile cache.
  */
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -15,8 +15,8 @@ import { cacheDir, screenSocketDir } from '../../base/cache-dir.ts';
 /** Set by the build, to detect a stale cache. V8 compares only the source's length (src/snapshot/code-serializer.cc). */
 declare const STATUS_SCRIPT_HASH: string;
 
-/** The cache is rewritten at this age, to add functions that earlier runs did not need. */
-const refreshAfterMs = 600_000;
+/** The cache is rewritten at this age, to add functions that earlier runs did not need. That costs the run about 0.1 s. */
+const refreshAfterMs = 86_400_000;
 const command = process.argv[2];
 /** Those of `status` mean ok, degraded and down. Other runs may compile too little code to be worth caching. */
 const cachedExitCodes = command === 'status' ? [0, 1, 2] : [0];
@@ -83,7 +83,7 @@ const load = createRequire(filename);
 const commonModules = ['net', 'fs/promises', 'timers/promises'];
 const pollingModules = ['http', 'https', 'dns/promises', 'zlib', 'child_process', 'stream/promises', 'assert', 'tty'];
 for (const name of asksScreen ? commonModules : [...commonModules, ...pollingModules]) load(`node:${name}`);
-// The launcher in build.mjs explains these flags.
+// build/launcher.mjs explains these flags.
 setFlagsFromString('--no-maglev --no-concurrent-sparkplug');
 
 const cache = tryFileAccess(readCache);
