@@ -103,6 +103,7 @@ function readShownReport({ store, readPlatform }: Options['monitor']): Report | 
 async function makeAnswer(question: ReportQuestion, { monitor }: Options): Promise<FormattedReport | null> {
   // A prompt or a status bar asks every few seconds, which must cost the stack nothing.
   const shown = question.format.isOneLine && !question.needsOk ? readShownReport(monitor) : null;
+  if (shown !== null) debug?.write('run', 'status gets the verdict that is shown');
   const report = shown ?? (await monitor.makeFreshReport({ isReadOnly: question.isReadOnly }));
   // `status` gives a slow member or engine more time than a screen does.
   if (report === null || report.verdict.level === 'unknown') return null;

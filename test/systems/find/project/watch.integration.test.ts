@@ -135,9 +135,10 @@ test("the repository's root selects it beside a larger stack", async () => {
   expect((await status([], root)).stack).toBe(name);
 });
 
-test('status --line asks the open screen, unless that is suspended or watches another stack', async () => {
+test('status --line prints what the screen shows, unless that is suspended or watches another stack', async () => {
   const answer = { stdout: `OK ${name}\n`, code: 0 };
-  await expect.poll(() => statusLine()).toEqual({ ...answer, hasPolled: false });
+  const ask = async () => ({ ...(await statusLine()), isShown: readScreenLog().join().includes('that is shown') });
+  await expect.poll(ask).toEqual({ ...answer, hasPolled: false, isShown: true });
   expect(await statusLine('--project', 'no-such-stack')).toMatchObject({ code: 3, hasPolled: true });
 
   screen.signal('SIGSTOP');
