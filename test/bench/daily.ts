@@ -133,7 +133,7 @@ async function measureProject(size: number): Promise<void> {
     db: {
       image: await resolveImage('postgres:17'),
       environment: { POSTGRES_DB: 'shop', POSTGRES_PASSWORD: 'example' },
-      healthcheck: { test: ['CMD', 'pg_isready', '-h', '127.0.0.1'], interval: '5s' },
+      healthcheck: { test: ['CMD', 'pg_isready', '-h', '127.0.0.1'], interval: '5s', start_period: '5m' },
       ports: ['127.0.0.1::5432'],
     },
     cache: { image: await resolveImage('redis:7.4'), command: '--protected-mode no', ports: ['127.0.0.1::6379'] },
