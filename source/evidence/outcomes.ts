@@ -21,6 +21,7 @@ import type { StackState } from '../model/view.ts';
 import type { ContainerDetails } from '../platform/container.ts';
 import type { Platform } from '../platform/platform.ts';
 import { isConnectionError, isRoutineError } from '../systems/advice/client-errors/classify.ts';
+import { withHttpProxy } from './advise/http-proxy.ts';
 import type { ClassifiedLog } from './classify/classified-log.ts';
 import type { ErrorCollector } from './classify/collector.ts';
 import { type ErrorGroup, identifyGroup, isFailure, isSameError } from './classify/error-list.ts';
@@ -180,11 +181,11 @@ export class OutcomeWatch {
         noteErrorLines(log, { ...period, since: repairedAt }),
       ].filter((symptom) => symptom !== null);
       // A note must not hide a problem.
-      return (
+      const worst =
         symptoms.find(({ level }) => level === 'degraded') ??
         symptoms.find(({ level }) => level !== 'ok') ??
-        symptoms[0]
-      );
+        symptoms[0];
+      return worst && withHttpProxy(worst, log, running);
     });
     return [...findings.filter((finding) => finding !== undefined), ...this.#listCommandDoubts()];
   }
@@ -202,7 +203,10 @@ export class OutcomeWatch {
     }
     for (const { kind, member, isOngoing, isUnresolved, outcome } of rows) {
       if (kind === 'read-only' && isUnresolved && outcome?.result === 'unknown' && this.#hasKeptRejecting(member))
-        failures.set(`the writes that ${member ?? 'a replica'} has rejected`, 'nothing shows whether they reached the primary');
+        failures.set(
+          `the writes that ${member ?? 'a replica'} has rejected`,
+          'nothing shows whether they reached the primary',
+        );
       if (isOngoing && outcome?.result === 'typed')
         failures.set(`the errors that a console keeps causing on ${member}`, 'it may be running a script that fails');
     }

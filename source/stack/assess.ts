@@ -30,7 +30,7 @@ import { withNetworkFindings } from './cut-off-members.ts';
 import { addHostRows, unreachableHostReasons } from './hosts.ts';
 import { orchestratorReasons } from './orchestrator.ts';
 import { attributeToStop, describeProject, listOutdatedJobNotes, listProjectNotes } from './project-rules.ts';
-import { withLocatedSettings } from './setting-advice.ts';
+import { withLocatedSettings, withServiceName } from './setting-advice.ts';
 import { strandedClientReasons } from './stranded.ts';
 import { acceptFindings, isSnapshotStale, overallVerdict } from './verdict.ts';
 
@@ -106,7 +106,7 @@ export function assessSnapshot(snapshot: Snapshot): Report {
 function explainFindings(findings: readonly Finding[], snapshot: Snapshot, report: Report): readonly Finding[] {
   const linked = linkFindings(findings, snapshot, report).map((finding) => {
     const withRestart = withServerRestart(withStalledStart(finding, snapshot), snapshot);
-    const withAdaptedFix = withLocatedSettings(withRestart, snapshot);
+    const withAdaptedFix = withLocatedSettings(withServiceName(withRestart, snapshot), snapshot);
     return withUnusualFacts(withAdaptedFix, snapshot);
   });
   const withSettingFixes = withIgnoredSettings(linked, snapshot);

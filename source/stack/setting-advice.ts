@@ -6,6 +6,7 @@ import type { Snapshot } from '../model/snapshot.ts';
 import type { SettingPlace } from '../systems/advice/setting-places.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { systemByName } from '../systems/systems.ts';
+import { findContainer } from './causes/place.ts';
 
 /** Tells a setting's name from an ordinary word, such as `port`, `save` or `user`. */
 const distinctiveName = /[_-]|^(?:max|append|master|fsync)/;
@@ -33,6 +34,13 @@ function appendPlace(fix: string, { name, where, hint }: SettingPlace): string {
   const place = sanitizeLine(where);
   // The fix may already name the place, whatever preposition it uses.
   return fix.includes(place.replace(/^\w+ /, '')) ? fix : `${fix}\nChange ${name} ${place}. ${hint}`;
+}
+
+/** A probe does not know its member's service, so its error has a placeholder in the setting that it names. */
+export function withServiceName(finding: Finding, snapshot: Snapshot): Finding {
+  const service = finding.text.includes('services.NAME.') ? findContainer(finding, snapshot)?.service : null;
+  if (service == null) return finding;
+  return { ...finding, text: finding.text.replace('services.NAME.', () => `services.${sanitizeLine(service)}.`) };
 }
 
 export function withLocatedSettings(finding: Finding, snapshot: Snapshot): Finding {

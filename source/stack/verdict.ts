@@ -7,6 +7,7 @@ import type { FoundCause } from '../model/evidence.ts';
 import type { Finding } from '../model/finding.ts';
 import { adviceOf, hasTrait, idOf, withFix } from '../model/finding.ts';
 import { createReason } from '../model/member-reasons.ts';
+import { passwordNotFoundText } from '../model/presence.ts';
 import type { Report } from '../model/report.ts';
 import { namespaceOf, platformTitleOf, type Snapshot } from '../model/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -126,6 +127,9 @@ function engineReason(snapshot: Snapshot, hasTargets: boolean): Finding | null {
 
 const componentOrder: readonly Finding['system'][] = ['engine', ...systemNames, 'containers'];
 
+/** That paws-top has no password says nothing about the stack, so other problems come first. */
+const lacksOwnPassword = ({ text }: Finding): boolean => text.includes(passwordNotFoundText);
+
 /** Removes duplicate reasons and sorts the rest by severity, worst first, then by system. */
 function sortReasons(reasons: readonly Finding[]): readonly Finding[] {
   const firstByText = new Map<string, Finding>();
@@ -133,6 +137,8 @@ function sortReasons(reasons: readonly Finding[]): readonly Finding[] {
 
   return [...firstByText.values()].sort(
     (a, b) =>
-      levelRanks[b.level] - levelRanks[a.level] || componentOrder.indexOf(a.system) - componentOrder.indexOf(b.system),
+      levelRanks[b.level] - levelRanks[a.level] ||
+      Number(lacksOwnPassword(a)) - Number(lacksOwnPassword(b)) ||
+      componentOrder.indexOf(a.system) - componentOrder.indexOf(b.system),
   );
 }

@@ -1,5 +1,6 @@
 /** Faults from public reports, in small projects. Each printed fix is followed to the letter. */
 import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import type { Report } from '../../source/model/report.ts';
 import type { DoctorEntry } from '../../source/systems/contract/diagnosis/check.ts';
 import { createProject, server } from '../changes/compose/own-project.ts';
 import { database } from '../changes/compose/shop.ts';
+import { applicationService, postgresService, repeatQuery } from '../evidence/errors/application.ts';
 import { reserveAddresses } from '../helpers/addresses.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
@@ -384,3 +386,81 @@ test('the errors that a restart by paws-top causes are not listed, unlike those 
 
   await expect.poll(async () => (await project.compose('restart db')) && listErrors(), patience).not.toEqual([]);
 }, 180_000);
+
+const waitForProblems = (project: ReturnType<typeof define>, problems: readonly string[]) =>
+  expect.poll(async () => listProblems(await project.status()), patience).toEqual(problems);
+
+/** The script has ioredis as `Redis`. */
+function redisClient(script: string, variables: object) {
+  const { environment, ...service } = applicationService(`const Redis = require('ioredis'); ${script}`);
+  const { NODE_PATH } = environment;
+  return { ...service, environment: { NODE_PATH, ...variables }, depends_on: ['cache1'], stop_signal: 'SIGKILL' };
+}
+
+test('a Sentinel client with the address of Redis gets that of the Sentinel', async () => {
+  const script = `const sentinels = [{ host: process.env.REDIS_SENTINEL_HOST, port: process.env.REDIS_SENTINEL_PORT }];
+    new Redis({ sentinels, name: 'shop' });`;
+  const web = redisClient(script, { REDIS_SENTINEL_HOST: 'cache1', REDIS_SENTINEL_PORT: '6379' });
+  const files = { 'sentinel.conf': `sentinel resolve-hostnames yes\n${sentinelConf}` };
+  const project = define({ cache1: redis(''), watch: sentinel({ depends_on: ['cache1'] }), web }, files);
+  await project.compose('up -d');
+  await waitForFixThat(project.name, /REDIS_SENTINEL_HOST to watch, and REDIS_SENTINEL_PORT to 26379/);
+
+  const environment = { ...web.environment, REDIS_SENTINEL_HOST: 'watch', REDIS_SENTINEL_PORT: '26379' };
+  project.write('compose.override.yaml', JSON.stringify({ services: { web: { environment } } }));
+  await project.compose('up -d');
+  await waitForProblems(project, []);
+});
+
+test('the READONLY errors of a silent worker end once its only Redis is a master again', async () => {
+  const script = `const redis = new Redis(process.env.REDIS_URL);
+    setInterval(() => redis.rpop('jobs').catch(({ message }) => console.error('ERROR ' + message)), 1000);`;
+  const project = define({ cache1: redis(''), worker: redisClient(script, { REDIS_URL: 'redis://cache1' }) });
+  await project.compose('up -d');
+  await expect.poll(() => project.send('cache1', 'replicaof worker 8886'), patience).toMatch(/^OK/);
+  await expect
+    .poll(async () => (await project.status()).verdict.reasons.map(({ text }) => text), patience)
+    .toEqual(
+      expect.arrayContaining([
+        expect.stringMatching(/8886, which is not a Redis server/),
+        expect.stringMatching(/^worker /),
+      ]),
+    );
+
+  await project.send('cache1', 'replicaof no one');
+  await waitForProblems(project, []);
+});
+
+test("a pooler's MD5 hash comes before paws-top's own missing password", async () => {
+  const prepare = `initdb --no-sync -A trust; echo 'host all shop all scram-sha-256' >> /tmp/data/pg_hba.conf
+echo 'host all postgres all trust' >> /tmp/data/pg_hba.conf
+printf "create role shop login password 'pw'\\ncreate database shop\\n" | postgres --single postgres`;
+  const pool = {
+    image: 'paws-top/proxy',
+    command: ['pgbouncer', '/pgbouncer.ini'],
+    volumes: ['./pgbouncer.ini:/pgbouncer.ini:ro', './users.txt:/users.txt:ro'],
+    depends_on: { db: { condition: 'service_healthy' } },
+  };
+  const client = applicationService(repeatQuery('select 1'));
+  const environment = { ...client.environment, DATABASE_URL: 'postgres://shop:pw@pool:6432/shop' };
+  const settings =
+    'listen_addr = *\nunix_socket_dir =\nauth_type = md5\nauth_file = /users.txt\nserver_login_retry = 1';
+  const project = define(
+    {
+      db: postgresService(prepare),
+      pool,
+      web: { ...client, environment, depends_on: ['pool'], stop_signal: 'SIGKILL' },
+    },
+    {
+      'pgbouncer.ini': `[databases]\nshop = host=db\n[pgbouncer]\n${settings}\n`,
+      'users.txt': `"shop" "md5${createHash('md5').update('pwshop').digest('hex')}"\n`,
+    },
+  );
+  await project.compose('up -d');
+  await expect
+    .poll(async () => (await project.status()).verdict.reasons.slice(0, 2), patience)
+    .toMatchObject([
+      { member: 'web', mend: expect.stringContaining('replace the MD5 hash') },
+      { text: expect.stringContaining('services.pool.password') },
+    ]);
+});

@@ -54,7 +54,7 @@ export const redisCodes = {
   },
   'redis.leader-not-monitored': {
     levels: ['ok', 'degraded'],
-    meaning: 'The replicas replicate from a master that is not a container in this stack.',
+    meaning: 'The replicas replicate from a master that is not a Redis server in this stack.',
     fix: 'Add it to the stack; on a managed service, this is only a note.',
   },
   'redis.link-down': {

@@ -34,7 +34,7 @@ export const sharedCodes = {
   'SYSTEM.member-unauthorized': {
     levels: ['degraded', 'down', 'unknown'],
     meaning: 'The member rejected the credentials, or requires a password that was not found.',
-    fix: "Set `password` (and `user`) in its system's section of `.paws-top.yaml`.",
+    fix: "Set `password` (and `user`) in `.paws-top.yaml`: under `services.NAME` for a service, or in its system's section for a member that is listed by address.",
     traits: ['out-of-service', 'unqueryable', 'login'],
   },
   'SYSTEM.member-error': {

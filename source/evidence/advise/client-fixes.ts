@@ -34,13 +34,17 @@ export function listLinks({ client, member, protocol }: ErrorRow, { evidence }: 
     .filter((link) => (client === null ? link.member === member && link.kind !== 'peer' : link.client === client));
 }
 
+/** Whether the error is PgBouncer's own failure to log in to PostgreSQL, which it passes on to its clients. */
+export const isPoolerRejected = ({ kind, text }: ErrorRow): boolean =>
+  kind === 'login' && /server login (?:failed|has been failing)/.test(text);
+
 /** A pooler that cannot log in to its server lets our probe wait, so only the errors of its clients tell why. */
 export function explainPoolers(errors: readonly ErrorRow[], context: ClientContext): readonly Explanation[] {
   const code = 'pgbouncer.entry-point-failed';
   const explanations: Explanation[] = [];
   for (const error of errors) {
     const isRecent = context.snapshot.at - error.lastAt < poolerRetryMs;
-    if (error.kind !== 'login' || !isRecent || !/server login (?:failed|has been failing)/.test(error.text)) continue;
+    if (!isRecent || !isPoolerRejected(error)) continue;
 
     const member = error.member ?? findOnly(listLinks(error, context).map((link) => link.member));
     const fix = findFix(error, context);

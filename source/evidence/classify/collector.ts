@@ -381,6 +381,7 @@ export class ErrorCollector {
 
   /** Whether a client's log ends with this error or, if it is an access log, its last failed request had the error. */
   #isLastResult({ origin, last, lastAt }: ErrorGroup): boolean {
+    if (last.kind === 'read-only' && last.protocol === 'redis' && this.#hasOnlyRedisMasters()) return false;
     const log = this.#logs.get(origin.container);
     if (log?.side !== 'client' || log.startedAt > lastAt || this.findServersStableSince(origin.skewMs) > lastAt)
       return false;
@@ -404,6 +405,14 @@ export class ErrorCollector {
     const endedAt = Math.max(this.#findServersUpAt(group), ...endTimes);
     const failures = seconds.filter(({ at }) => at > endedAt).reduce((sum, { count }) => sum + count, 0);
     return failures >= minFailures;
+  }
+
+  /** Only a replica answers READONLY, so that error's cause is then gone. */
+  #hasOnlyRedisMasters(): boolean {
+    const nodes = this.#snapshot?.redis ?? [];
+    return (
+      nodes.length > 0 && nodes.every(({ reading }) => reading.status === 'ok' && reading.value?.role === 'master')
+    );
   }
 
   #isRunning(container: string): boolean {

@@ -27,6 +27,7 @@ import {
   explainPoolers,
   findFix,
   findOnly,
+  isPoolerRejected,
   listLinks,
 } from '../advise/client-fixes.ts';
 import { readChangePeriods } from '../change-periods.ts';
@@ -228,6 +229,7 @@ const isFromMonitor = ({ statement, text }: ErrorRow): boolean =>
 /** Whether an error deserves a finding. `container` is undefined if only a server has seen the error. */
 function isClientFailing(error: ErrorRow, container: Container | undefined, context: ClientContext): boolean {
   const { protocol, member, address, isOngoing, log, outcome } = error;
+  if (error.isUnresolved && isPoolerRejected(error) && !hasProbedPooler(context)) return true;
   if ((!isOngoing && !isFailure(error)) || isFromMonitor(error)) return false;
   if (outcome?.result === 'failing' && member !== null) return true;
   if (log === null) return false;
@@ -244,6 +246,10 @@ function isClientFailing(error: ErrorRow, container: Container | undefined, cont
   const host = hostOfAddress(address ?? '');
   return isLoopback(host) || host.startsWith('/') || !host.includes('.');
 }
+
+/** A probe shows whether a pooler can log in now. Without its password, only its clients' errors do. */
+const hasProbedPooler = ({ evidence }: ClientContext): boolean =>
+  evidence.entryPoints.some(({ system, result }) => system === 'pgbouncer' && result !== 'not-probed');
 
 /** Whether an error that only a server has seen shows that some client fails. */
 function showsFailureAtServer({ kind, statement }: ErrorRow): boolean {

@@ -47,6 +47,7 @@ const steps: readonly Step[] = [
   stopIfNotRunning,
   checkPort,
   stopIfPortIsUnknown,
+  checkSentinelAddress,
   checkReadOnlyError,
   checkLogin,
 ];
@@ -114,6 +115,20 @@ async function checkPort(attempt: Attempt, server: Server, stack: LinkStack): Pr
 
 function stopIfPortIsUnknown({ route: { port } }: Attempt, { name, ports }: Server): LinkCheck | null {
   return ports.includes(port) ? null : { problem: null, detail: `paws-top does not monitor port ${port} of ${name}` };
+}
+
+/** Finds a failing Sentinel client that has the address of a Redis server. */
+function checkSentinelAddress(
+  { client, settings, error }: Attempt,
+  server: Server,
+  stack: LinkStack,
+): LinkCheck | null {
+  if (settings.protocol !== 'sentinel' || server.protocol !== 'redis' || error?.kind !== 'missing-object') return null;
+  const sentinel = stack.servers.find(({ protocol }) => protocol === 'sentinel');
+  const text = `${server.name} (${nameSetting(settings, 'host')}) is a Redis server, and not a Sentinel`;
+  return sentinel === undefined
+    ? null
+    : { problem: { step: 'port', text, fix: adviseAddress(client, settings, sentinel) } };
 }
 
 /** A client whose writes are rejected has logged in, so the search ends here. */

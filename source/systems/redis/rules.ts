@@ -237,7 +237,7 @@ function noMasterReasons(
   const external = followed.find((address) => findMemberByAddress(nodes, address) === null);
   if (external !== undefined) {
     const level = providerOf(nodes) === undefined ? 'degraded' : 'ok';
-    const text = `the master ${external} is not a container in this stack`;
+    const text = `the master ${external} is not a Redis server in this stack`;
     return [createReason('redis.leader-not-monitored', level, null, text)];
   }
 
@@ -251,7 +251,7 @@ function noMasterReasons(
     .find((address) => isRootKnown && address !== null && findMemberByAddress(nodes, address) === null);
   const address = outside == null ? undefined : sanitizeLine(outside);
   const circle = answering.length > 1 ? ' of each other' : ' of itself';
-  const root = address === undefined ? circle : ` of ${address}, which is not a container in this stack`;
+  const root = address === undefined ? circle : ` of ${address}, which is not a Redis server in this stack`;
   const choice = chooseAmongOrphans(isRootKnown ? answering : []);
   const fix =
     choice.losers.length > 0

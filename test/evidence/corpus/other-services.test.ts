@@ -98,3 +98,18 @@ test('a project with 130 services is OK, unless the last one fails', async () =>
     reasons: [{ code: 'containers.requests-failing', member: 'app229' }],
   });
 });
+
+const behindProxy = { API_URL: 'http://api:8000', http_proxy: 'http://ann:secret@gateway:3128' };
+const gatewayError = 'urllib.error.HTTPError: HTTP Error 504: Gateway Timeout';
+
+test.for<[string, Record<string, string>, string, Service, boolean]>([
+  ['is not excluded', {}, gatewayError, {}, true],
+  ['is excluded', { NO_PROXY: 'api' }, gatewayError, {}, false],
+  ['has nothing to do with the error', {}, 'KeyError: total', {}, false],
+  ['has failed itself', {}, gatewayError, { lines }, false],
+])('whether an HTTP proxy is blamed if the peer %s', async ([, env, error, api, isBlamed]) => {
+  const web = { env: { ...behindProxy, ...env }, lines: thrice(error, '"GET /a HTTP/1.1" 500 -') };
+  const finding = (await judge({ web, api })).verdict.reasons.find(({ member }) => member === 'web');
+  expect(finding?.fix?.includes('Add api to both no_proxy') ?? false).toBe(isBlamed);
+  expect(JSON.stringify(finding)).not.toContain('secret');
+});

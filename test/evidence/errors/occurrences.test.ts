@@ -43,6 +43,11 @@ test.for([
   ['PDOException: SQLSTATE[08006] [7] FATAL:  sorry, too many clients already', 'connections', null],
   ['PG::DuplicatePstatement: ERROR:  prepared statement "a1" already exists', 'pooler', null],
   ['MigrationLocked: Migration table is already locked', 'migration', null],
+  [
+    "Error: All sentinels are unreachable. Last error: ERR unknown command 'sentinel', with args",
+    'missing-object',
+    null,
+  ],
   ['Error: All sentinels are unreachable. Last error: ERR No such master with that name', 'database', null],
   ['Error: Connection is closed.', 'disconnected', null],
   ['PG::DivisionByZero: ERROR:  division by zero', 'unknown', null],

@@ -203,7 +203,8 @@ test('where the sockets cannot be read, a port that closes later is noticed', as
   const [details] = (await platform.list()).filter(({ container }) => container.project === project.name);
   if (details === undefined) throw new Error('web has no container');
   await expect.poll(() => project.exec('web', 'sh', '-c', 'command -v cat || echo gone'), patience).toBe('gone');
-  const container = { ...details.container, role: null };
+  const ports = [{ hostIp: null, hostPort: project.hostPorts.get('web:3000') ?? 0, port: 3000 }];
+  const container = { ...details.container, role: null, ports };
   const sockets = new SocketWatch();
   const readOpenPorts = async (laterMs: number) =>
     (await sockets.read(platform, container, details, Date.now() + laterMs)).open;

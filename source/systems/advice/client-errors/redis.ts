@@ -98,18 +98,19 @@ export const redisErrors: readonly KnownClientError[] = [
     pattern: /No such master with that name/,
     fix: ({ client }) => `Give ${client} the master name of the Sentinels' "sentinel monitor" line.`,
   },
-  { kind: 'unavailable', pattern: /All sentinels are unreachable|No master found for|is busy running a script/ },
-  {
-    kind: 'unavailable',
-    pattern: /MaxRetriesPerRequestError|Reached the max retries per request|Redis server (?:\S+ )?went away/,
-  },
-  { kind: 'unavailable', pattern: /^(?:LOADING|BUSY)$/ },
   // HELLO and CLIENT are excluded: libraries try them when they connect, and carry on if they are unknown.
   {
     kind: 'missing-object',
     pattern: /unknown command [`'](?!hello|client)([\w.]+)[`'](?=, with args)/i,
     fix: adviseCommand,
   },
+  // ioredis appends the server's last error, so this comes after the errors that say more.
+  { kind: 'unavailable', pattern: /All sentinels are unreachable|No master found for|is busy running a script/ },
+  {
+    kind: 'unavailable',
+    pattern: /MaxRetriesPerRequestError|Reached the max retries per request|Redis server (?:\S+ )?went away/,
+  },
+  { kind: 'unavailable', pattern: /^(?:LOADING|BUSY)$/ },
   { kind: 'disconnected', pattern: /(?<=[Ee]rror: )(?:Connection is closed\.|Socket closed unexpectedly)/ },
   {
     kind: 'statement',
