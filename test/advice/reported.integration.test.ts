@@ -444,7 +444,7 @@ printf "create role shop login password 'pw'\\ncreate database shop\\n" | postgr
   const client = applicationService(repeatQuery('select 1'));
   const environment = { ...client.environment, DATABASE_URL: 'postgres://shop:pw@pool:6432/shop' };
   const settings =
-    'listen_addr = *\nunix_socket_dir =\nauth_type = md5\nauth_file = /users.txt\nserver_login_retry = 1';
+    'listen_addr = *\nunix_socket_dir =\nadmin_users = shop\nauth_type = md5\nauth_file = /users.txt\nserver_login_retry = 1';
   const project = define(
     {
       db: postgresService(prepare),
@@ -463,4 +463,24 @@ printf "create role shop login password 'pw'\\ncreate database shop\\n" | postgr
       { member: 'web', mend: expect.stringContaining('replace the MD5 hash') },
       { text: expect.stringContaining('services.pool.password') },
     ]);
+});
+
+test('the 5xx answers of an HAProxy that serves only HTTP are a problem', async () => {
+  const port = await freePort();
+  const gateway = {
+    image: 'paws-top/proxy',
+    command: ['haproxy', '-db', '-f', '/haproxy.cfg'],
+    volumes: ['./haproxy.cfg:/haproxy.cfg:ro'],
+    ports: [`127.0.0.1:${port}:3000`],
+    stop_signal: 'SIGKILL',
+  };
+  const settings = ['mode http', 'log stdout format raw local0', 'option httplog', 'timeout client 9s', 'bind :3000'];
+  const project = define(
+    { gateway },
+    { 'haproxy.cfg': `frontend web\n${settings.join('\n')}\nhttp-request return status 502\n` },
+  );
+  await project.compose('up -d');
+  const get = async () => (await fetch(`http://127.0.0.1:${port}/items`).catch(() => null))?.status;
+  for (let count = 0; count < 3; count++) await expect.poll(get, patience).toBe(502);
+  await waitForProblems(project, ['gateway containers.requests-failing']);
 });

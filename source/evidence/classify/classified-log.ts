@@ -10,11 +10,13 @@ import { ErrorLines } from './error-lines.ts';
 import { findClientErrors, findServerErrors, type Occurrence } from './occurrences.ts';
 import { RecentEntries } from './recent-entries.ts';
 import { findRefusal, type Refusal } from './refusals.ts';
-import { Responses } from './responses.ts';
+import { parseResponseStatus, Responses } from './responses.ts';
 
 type Options = Omit<ConstructorParameters<typeof LogSource>[0], 'onLines'> & {
   /** The member's name, or the client's display name. */
   readonly name: string;
+  /** Lines that are no answer to a request are ignored. */
+  readonly hasOnlyAnswers?: boolean;
   readonly side: 'server' | 'client';
   /**
    * Also called without occurrences, if a server has crashed, or a client has failed a request or says that it waits.
@@ -45,6 +47,8 @@ const minWaitGapMs = 900;
 const migrationName = /migrat|flyway|liquibase|alembic|\b(?:init|setup|seed)\b/i;
 /** Tables may be missing, and other services may wait, for this long while a migration runs. */
 const migrationMs = 120_000;
+
+const isAnswer = ({ text }: TimedLine): boolean => parseResponseStatus(text) !== null;
 
 export class ClassifiedLog {
   readonly name: string;
@@ -77,7 +81,7 @@ export class ClassifiedLog {
     this.source = new LogSource({
       ...options,
       readsWholeRun: options.side === 'client',
-      onLines: (lines, isCutOff) => this.#classify(lines, isCutOff),
+      onLines: (lines, isCutOff) => this.#classify(options.hasOnlyAnswers ? lines.filter(isAnswer) : lines, isCutOff),
     });
     this.#onErrors = options.onErrors;
   }

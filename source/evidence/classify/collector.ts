@@ -246,13 +246,13 @@ export class ErrorCollector {
       this.#list.retain(({ origin }) => origin.container !== container);
     }
 
-    for (const { id, name, side } of wanted) {
+    for (const { id, ...kind } of wanted) {
       const details = allDetails.find(({ container }) => container.id === id);
       if (details === undefined) continue;
 
       const log =
         this.#logs.get(details.container.name) ??
-        new ClassifiedLog({ ...this.#createSourceOptions(platform, details), name, side, onErrors: this.#addErrors });
+        new ClassifiedLog({ ...this.#createSourceOptions(platform, details), ...kind, onErrors: this.#addErrors });
       this.#closeOtherSource(id);
       log.source.details = details;
       this.#logs.set(details.container.name, log);
@@ -477,11 +477,13 @@ export function hasExitedWith(
   return hasFailed && (finishedAt ?? loggedAt) - loggedAt < exitWindowMs;
 }
 
+type WantedLog = Readonly<{ id: string; name: string; side: ClassifiedLog['side']; hasOnlyAnswers?: boolean }>;
+
 /**
  * Lists the logs that may have errors of clients. They are read in turns, so the servers come first, and
  * then the clients with published ports. The role `backend` is the included stack's sample application.
  */
-function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: string; side: ClassifiedLog['side'] }>[] {
+function listLogs(snapshot: Snapshot): readonly WantedLog[] {
   const servers = listLoggingServers(snapshot);
   const logs = [];
   const publishedFirst = snapshot.containers.toSorted((a, b) => Number(!a.ports) - Number(!b.ports));
@@ -489,10 +491,13 @@ function listLogs(snapshot: Snapshot): readonly Readonly<{ id: string; name: str
     const { id, role, state } = container;
     if (state === 'missing' || state === 'created') continue;
 
+    // An HAProxy that is no member may serve HTTP. Its other lines are about health checks, which fail by design.
+    const isGateway = role === 'haproxy' && !snapshot.haproxy?.some((member) => member.container === container.name);
+    const isClient = role === null || role === 'backend' || isGateway;
     const server = servers.findLast((member) => member.container === container.name);
     if (server !== undefined) logs.unshift({ id, name: server.name, side: 'server' as const });
-    else if ((role === null || role === 'backend') && !observerPattern.test(container.image + container.service))
-      logs.push({ id, name: formatContainerLabel(container), side: 'client' as const });
+    else if (isClient && !observerPattern.test(container.image + container.service))
+      logs.push({ id, name: formatContainerLabel(container), side: 'client' as const, hasOnlyAnswers: isGateway });
   }
   return logs;
 }
