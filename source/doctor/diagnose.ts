@@ -14,6 +14,7 @@ import { showWhole } from '../model/quotes.ts';
 import { findExplanation, isLoggedAbout, listContext, textWithEvidence } from '../stack/causes/explanations.ts';
 import { groupByCause } from '../stack/causes/groups.ts';
 import { locateSettingsInFix } from '../stack/setting-advice.ts';
+import { noLogByAddress } from '../systems/advice/client-errors/servers.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { areaOf, type Diagnosis, type DoctorCheck, type DoctorEntry } from '../systems/contract/diagnosis/check.ts';
 import type { DoctorFacts } from '../systems/contract/diagnosis/doctor-facts.ts';
@@ -63,7 +64,8 @@ export function evaluateChecks(
     notes: notes.map(toNote),
     unread: [
       ...new Set([...facts.readFailures, ...describeUnreadNatRules(facts), ...(snapshot?.evidence?.unchecked ?? [])]),
-    ],
+      // The doctor has its own line about members that are listed by address.
+    ].filter((text) => !text.endsWith(noLogByAddress)),
     ...((facts.hasFailedRead || snapshot?.evidence?.hasFailedRead) && { incomplete: true }),
   };
 }

@@ -16,7 +16,13 @@ import type { TimedLine } from '../../platform/log-lines.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { classifyErrorCounter, isSetupError } from '../../systems/advice/client-errors/classify.ts';
-import { listLoggingServers, listServers } from '../../systems/advice/client-errors/servers.ts';
+import {
+  isGateway,
+  isReplicaGone,
+  listLoggingServers,
+  listServers,
+  noLogByAddress,
+} from '../../systems/advice/client-errors/servers.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import { takeOwnRefusal } from '../../systems/clients/own-statements.ts';
 import { createReadQueue, LogSource, logWindowMs, type ReadLog } from '../observe/log-source.ts';
@@ -201,7 +207,7 @@ export class ErrorCollector {
     const listed = servers.filter(({ container }) => container === '').map(({ name }) => name);
     return [
       ...(sampled.length === 0 ? [] : [`rare errors of ${formatList(sampled)}: a log that grows so fast is sampled`]),
-      ...(listed.length === 0 ? [] : [`errors in the log of ${formatList(listed)}: an address gives no access to it`]),
+      ...(listed.length === 0 ? [] : [`errors in the log of ${formatList(listed)}: ${noLogByAddress}`]),
     ].map(sanitizeLine);
   }
 
@@ -381,7 +387,7 @@ export class ErrorCollector {
 
   /** Whether a client's log ends with this error or, if it is an access log, its last failed request had the error. */
   #isLastResult({ origin, last, lastAt }: ErrorGroup): boolean {
-    if (last.kind === 'read-only' && last.protocol === 'redis' && this.#hasOnlyRedisMasters()) return false;
+    if (this.#snapshot !== null && isReplicaGone(last, this.#snapshot)) return false;
     const log = this.#logs.get(origin.container);
     if (log?.side !== 'client' || log.startedAt > lastAt || this.findServersStableSince(origin.skewMs) > lastAt)
       return false;
@@ -405,14 +411,6 @@ export class ErrorCollector {
     const endedAt = Math.max(this.#findServersUpAt(group), ...endTimes);
     const failures = seconds.filter(({ at }) => at > endedAt).reduce((sum, { count }) => sum + count, 0);
     return failures >= minFailures;
-  }
-
-  /** Only a replica answers READONLY, so that error's cause is then gone. */
-  #hasOnlyRedisMasters(): boolean {
-    const nodes = this.#snapshot?.redis ?? [];
-    return (
-      nodes.length > 0 && nodes.every(({ reading }) => reading.status === 'ok' && reading.value?.role === 'master')
-    );
   }
 
   #isRunning(container: string): boolean {
@@ -491,13 +489,13 @@ function listLogs(snapshot: Snapshot): readonly WantedLog[] {
     const { id, role, state } = container;
     if (state === 'missing' || state === 'created') continue;
 
-    // An HAProxy that is no member may serve HTTP. Its other lines are about health checks, which fail by design.
-    const isGateway = role === 'haproxy' && !snapshot.haproxy?.some((member) => member.container === container.name);
-    const isClient = role === null || role === 'backend' || isGateway;
+    // A gateway's other lines are about health checks, which fail by design.
+    const hasOnlyAnswers = isGateway(container, snapshot);
+    const isClient = role === null || role === 'backend' || hasOnlyAnswers;
     const server = servers.findLast((member) => member.container === container.name);
     if (server !== undefined) logs.unshift({ id, name: server.name, side: 'server' as const });
     else if (isClient && !observerPattern.test(container.image + container.service))
-      logs.push({ id, name: formatContainerLabel(container), side: 'client' as const, hasOnlyAnswers: isGateway });
+      logs.push({ id, name: formatContainerLabel(container), side: 'client' as const, hasOnlyAnswers });
   }
   return logs;
 }

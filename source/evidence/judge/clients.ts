@@ -17,7 +17,7 @@ import type { StackState } from '../../model/view.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
 import { isConnectionError, isRoutineError, isSetupError } from '../../systems/advice/client-errors/classify.ts';
-import { listServers, listServingSystems } from '../../systems/advice/client-errors/servers.ts';
+import { hasProbedPooler, listServers, listServingSystems } from '../../systems/advice/client-errors/servers.ts';
 import { isAnswerState } from '../../systems/advice/client-errors/sql-states.ts';
 import { isCrashLooping } from '../../systems/advice/facts-logs.ts';
 import {
@@ -229,7 +229,7 @@ const isFromMonitor = ({ statement, text }: ErrorRow): boolean =>
 /** Whether an error deserves a finding. `container` is undefined if only a server has seen the error. */
 function isClientFailing(error: ErrorRow, container: Container | undefined, context: ClientContext): boolean {
   const { protocol, member, address, isOngoing, log, outcome } = error;
-  if (error.isUnresolved && isPoolerRejected(error) && !hasProbedPooler(context)) return true;
+  if (error.isUnresolved && isPoolerRejected(error) && !hasProbedPooler(context.evidence.entryPoints)) return true;
   if ((!isOngoing && !isFailure(error)) || isFromMonitor(error)) return false;
   if (outcome?.result === 'failing' && member !== null) return true;
   if (log === null) return false;
@@ -246,10 +246,6 @@ function isClientFailing(error: ErrorRow, container: Container | undefined, cont
   const host = hostOfAddress(address ?? '');
   return isLoopback(host) || host.startsWith('/') || !host.includes('.');
 }
-
-/** A probe shows whether a pooler can log in now. Without its password, only its clients' errors do. */
-const hasProbedPooler = ({ evidence }: ClientContext): boolean =>
-  evidence.entryPoints.some(({ system, result }) => system === 'pgbouncer' && result !== 'not-probed');
 
 /** Whether an error that only a server has seen shows that some client fails. */
 function showsFailureAtServer({ kind, statement }: ErrorRow): boolean {

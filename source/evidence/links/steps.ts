@@ -9,6 +9,7 @@ import type { LinkProblem } from '../../model/link.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
 import { readTcpSocketTables } from '../../platform/processes.ts';
 import { parseListeners } from '../../platform/sockets.ts';
+import { findIntendedSentinel } from '../../systems/advice/client-errors/servers.ts';
 import { describeLocalListener } from '../../systems/advice/listeners.ts';
 import {
   adviseSetting,
@@ -123,8 +124,8 @@ function checkSentinelAddress(
   server: Server,
   stack: LinkStack,
 ): LinkCheck | null {
-  if (settings.protocol !== 'sentinel' || server.protocol !== 'redis' || error?.kind !== 'missing-object') return null;
-  const sentinel = stack.servers.find(({ protocol }) => protocol === 'sentinel');
+  if (error?.kind !== 'missing-object') return null;
+  const sentinel = findIntendedSentinel(settings.protocol, server, stack.servers);
   const text = `${server.name} (${nameSetting(settings, 'host')}) is a Redis server, and not a Sentinel`;
   return sentinel === undefined
     ? null

@@ -115,8 +115,10 @@ const limitSections = {
   archiving: `select current_setting('archive_mode') <> 'off'
     and has_function_privilege('pg_ls_archive_statusdir()', 'execute') as lists_archive`,
   standbys: replayBacklogSql,
-  logging: `select current_setting('logging_collector') = 'on' or current_setting('log_destination') !~ 'stderr'
-    as logs_elsewhere, current_setting('lc_messages') as message_locale`,
+  // CloudNativePG, which sets cnpg.config_sha256, passes the logging collector's output on to the pod's log.
+  logging: `select (current_setting('logging_collector') = 'on' or current_setting('log_destination') !~ 'stderr')
+    and current_setting('cnpg.config_sha256', true) is null as logs_elsewhere,
+    current_setting('lc_messages') as message_locale`,
 } satisfies Sections;
 
 function describeLogLimit(logsElsewhere: boolean, locale: string): string | undefined {

@@ -228,8 +228,7 @@ async function inspectLeader(
   if (context.hasKnownProblem(system, member)) return onlyTryLogins([monitoringLogin]);
   const facts = await context.unchecked.attempt(`the logins and limits of ${member}`, readFacts, probeTimeoutMs);
   if (facts?.unchecked) context.unchecked.add(`${member}: ${facts.unchecked}`);
-  if (facts?.logLimit && access.member.container !== '')
-    context.unchecked.add(`errors in the log of ${member}: ${facts.logLimit}`);
+  if (facts?.logLimit && details !== null) context.unchecked.add(`errors in the log of ${member}: ${facts.logLimit}`);
   // Our own login shows whether the read failed because the server rejects every new client.
   if (facts === null || facts.logins.length === 0)
     return onlyTryLogins(distinctLogins([...loginsWithPassword, monitoringLogin]));
