@@ -284,12 +284,9 @@ export function listReasonLines(view: StackView | null, columns: number, maxLine
   });
 }
 
-/** What is wrong keeps at least this much room before its cause, which is enough for a name and a verb. */
-const minSubjectColumns = 24;
-
 /**
  * A reason reads `WHAT: CAUSE; REMARK`, so a cut at its end may take the cause. In that case, this first leaves out our
- * asides in brackets and the name before the member's own words, and then shortens WHAT. The caller cuts the rest.
+ * asides in brackets and the name before the member's own words, and then shortens WHAT, which keeps half of the line.
  */
 function shortenReason(reason: Finding, columns: number): string {
   const firstClauseOf = (text: string): string => text.split('; ', 1)[0] ?? '';
@@ -307,7 +304,7 @@ function shortenReason(reason: Finding, columns: number): string {
   if (causeAt === -1) return text;
   // One column is left for the ellipsis that replaces a remark.
   const room = columns - widthOf(clause.slice(causeAt)) - (clause === text ? 0 : 1);
-  return clip(text.slice(0, causeAt), Math.max(minSubjectColumns, room)) + text.slice(causeAt);
+  return clip(text.slice(0, causeAt), Math.max(Math.floor(columns / 2), room)) + text.slice(causeAt);
 }
 
 /** A *failure note* is about a service that may be failing, such as one that logs errors. */

@@ -19,7 +19,11 @@ const services = {
     volumes: ['sockets:/tmp'],
   },
 };
-const stack = foreignStackForFile(project, { 'compose.yaml': JSON.stringify({ services, volumes: { sockets: {} } }) });
+const migrate = { service: 'db', run: "psql -h /tmp -d shop -c 'alter table old_orders rename to orders'" };
+const stack = foreignStackForFile(project, {
+  'compose.yaml': JSON.stringify({ services, volumes: { sockets: {} } }),
+  '.paws-top.yaml': JSON.stringify({ commands: { migrate } }),
+});
 
 const runSql = (sql: string) => stack.compose('exec', '-T', 'db', 'psql', '-h', '/tmp', '-d', 'shop', '-c', sql);
 
@@ -62,6 +66,23 @@ test('an error that keeps recurring degrades the screen and status, until its fi
 
   await runSql(findGrant(report));
   await terminal.waitFor((screen) => /\bOK\b/.test(screen) && !screen.includes('DEGRADED'), 30_000);
+});
+
+test("for a missing table, f offers the team's migration command", async () => {
+  const terminal = openTerminal({ args: ['--project', project], cwd: await stack.folder(), columns: 80, rows: 24 });
+  onTestFinished(terminal.quit);
+  async function press(key: string, expected: RegExp): Promise<void> {
+    terminal.press(key);
+    await terminal.waitFor(expected, 60_000);
+  }
+  await terminal.waitFor(/\bOK\b/, 60_000);
+
+  await runSql('alter table orders rename to old_orders');
+  await terminal.waitFor(/DEGRADED.*\n.*"orders" does not exist.* fix \(f\)/, 60_000);
+  await press('f', /Enter: Run migrate in db/);
+  await press('Enter', /› run it/);
+  await press('Enter', /ALTER TABLE[\s\S]*Press Enter/);
+  await press('Enter', /● OK/);
 });
 
 test('an application that logs nothing degrades the verdict while its inserts fail, and the fix works', async () => {

@@ -88,10 +88,10 @@ test('settings beat the remembered files and those of the containers', async () 
 });
 
 test('a project that has never run is stopped, and a start by Compose is no outage', async () => {
-  const unknown = openScreen(projectOf({}), ['--project', `${other.name}-never`]);
+  const unknown = openScreen(projectOf({ 'notes.txt': '' }), ['--project', `${other.name}-never`]);
   await unknown.waitFor(/STOPPED .*\n.* has no containers/, timeoutMs);
 
-  const command = ['sh', '-c', 'until [ -e /tmp/go ]; do sleep 0.1; done; exec redis-server'];
+  const command = ['sh', '-c', 'until [ -e /tmp/go ]; do sleep 0.1; done; exec redis-server --protected-mode no'];
   const healthcheck = { test: 'redis-cli ping', interval: '1s', retries: 120 };
   const mine = projectOf({
     'compose.yaml': {
