@@ -291,7 +291,9 @@ export function listReasonLines(view: StackView | null, columns: number, maxLine
 function shortenReason(reason: Finding, columns: number): string {
   const firstClauseOf = (text: string): string => text.split('; ', 1)[0] ?? '';
   const whole = sanitizeText(textWithEvidence(reason));
-  if (widthOf(firstClauseOf(whole)) < columns) return whole;
+  // If our own words name the cause, the quote after them only confirms it.
+  const own = firstClauseOf(reason.text);
+  if (widthOf(own.includes(': ') ? own : firstClauseOf(whole)) < columns) return whole;
 
   const [line = ''] = reason.evidence ?? [];
   const quote = findQuoteIn(line, reason);

@@ -59,7 +59,9 @@ const keeps = ({ service }: { readonly service: string | null }): boolean =>
   service === 'backend' || service === 'redis1';
 const oneDatabase: Snapshot = {
   ...healthy,
-  containers: healthy.containers.filter(keeps).map((kept) => (kept.role === 'backend' ? { ...kept, hasBuild: true } : kept)),
+  containers: healthy.containers
+    .filter(keeps)
+    .map((kept) => (kept.role === 'backend' ? { ...kept, hasBuild: true } : kept)),
   etcd: null,
   patroni: null,
   sentinel: null,
