@@ -163,7 +163,7 @@ export type LogStream = {
   readonly hold?: HoldStream;
 };
 
-/** Leaves what arrives in the kernel's buffer, where it wakes nobody, until the returned function is called. */
+/** Leaves what arrives in the kernel's buffer until the returned function is called. */
 export type HoldStream = () => () => void;
 
 export type ExecOptions = {

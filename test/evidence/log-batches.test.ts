@@ -48,7 +48,7 @@ test('lines that follow the first one wait in the socket, and are passed on in t
 test('a silent log keeps no timer', () => {
   const { log, write } = openLog();
   write(10);
-  vi.advanceTimersByTime(4_000);
+  vi.advanceTimersByTime(1_010);
   expect(log).toMatchObject({ isHeld: false, batches: [10] });
   expect(vi.getTimerCount()).toBe(0);
 });

@@ -4,8 +4,6 @@ import type { HoldStream } from '../../platform/platform.ts';
 
 /** The lines of one message arrive separately, and are passed on together. */
 const batchMs = 500;
-/** A log that has been silent for this long is no longer looked at, and its next line wakes the process. */
-const silentAfterMs = 3_000;
 /**
  * A busier log is read as it arrives, because it would fall behind once it fills the socket's buffer. The smallest is
  * that of macOS, with 8 KiB (sysctl net.local.stream.recvspace).
@@ -18,7 +16,6 @@ export function createLogBatches(flush: () => void) {
   let release: (() => void) | undefined;
   let cancel: (() => void) | null = null;
   let batchBytes = 0;
-  let lastChunkAt = 0;
 
   function beginBatch(): void {
     release = batchBytes <= maxHeldBytes ? hold?.() : undefined;
@@ -38,18 +35,17 @@ export function createLogBatches(flush: () => void) {
   }
 
   function endBatch(): void {
-    const hasReceived = batchBytes > 0;
     cancel = null;
-    if (hold !== undefined && performance.now() - lastChunkAt < silentAfterMs) beginBatch();
+    if (batchBytes === 0) return; // the log's next line begins a batch
+    if (hold !== undefined) beginBatch();
     batchBytes = 0;
-    if (hasReceived) flush();
+    flush();
   }
 
   return {
     noteChunk(bytes: number, holdStream: HoldStream | undefined): void {
       hold = holdStream;
       batchBytes += bytes;
-      lastChunkAt = performance.now();
       if (cancel === null) beginBatch();
     },
     end(): void {

@@ -27,7 +27,8 @@ type SocketHandle = { reading?: boolean; readStop(): void };
 
 /**
  * A paused socket goes on reading until its own buffer is full. So this stops its handle, as `pause` does for a socket
- * with `onread`, and `_read` starts it again (Node.js 26, lib/net.js).
+ * with `onread`, and `_read` starts it again (Node.js 26, lib/net.js). The first line still wakes the thread once, but
+ * runs no code of ours, because libuv takes a socket out of its poll only then.
  */
 function holdResponse(response: IncomingMessage): () => void {
   // The connection of a complete response may already serve another request.
