@@ -18,8 +18,6 @@ import { quoteErrorsAt } from './requests.ts';
 import { type Period, quoteLoggedError } from './symptoms.ts';
 
 const sameRequestMs = 1_200;
-/** Among frequent answers, only this close a one may belong to an error. */
-const sameBusyRequestMs = 100;
 /** An error belongs to requests if this share of its occurrences has an answer. */
 const minAnsweredShare = 0.7;
 const comparedErrors = 20;
@@ -100,7 +98,7 @@ function isAnswered(group: readonly ErrorEntry[], answers: readonly LoggedAnswer
   const lastAt = times.at(-1) ?? 0;
   const during = answers.filter(({ line }) => line.at > firstAt - sameRequestMs && line.at < lastAt + sameRequestMs);
   const meanGapMs = (lastAt - firstAt) / during.length;
-  const nearMs = Math.min(sameRequestMs, Math.max(sameBusyRequestMs, meanGapMs / 5));
+  const nearMs = Math.min(sameRequestMs, meanGapMs / 5);
   const answered = times.filter((at) =>
     during.some(({ line, status }) => Math.abs(line.at - at) < (status >= 400 ? sameRequestMs : nearMs)),
   );

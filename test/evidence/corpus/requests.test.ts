@@ -202,6 +202,16 @@ test.for([7, 23, 170])("a server's error every 5 s is a problem beside an answer
   });
 });
 
+test("a server's error every 5 s is a problem between ten answers a second", async () => {
+  const lines = Array.from({ length: 1_200 }, (_, step) =>
+    step % 2 === 0 ? request('/', 200) : step % 100 === 1 ? 'ERROR export failed' : '',
+  );
+  expect(await judge(lines, { pauseMs: 50, ageMs: 0 })).toMatchObject({
+    level: 'degraded',
+    reasons: [{ code: 'containers.logging-errors' }],
+  });
+});
+
 test("a server's errors are no problem if they come with its answers, or irregularly", async () => {
   const irregular = (step: number) => [310, 350, 420, 470, 550].includes(step);
   const verdicts = [
