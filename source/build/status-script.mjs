@@ -1,6 +1,6 @@
 /**
  * `status` runs for about a second, and would spend half of that loading some 300 chunks and compiling their functions.
- * So would `logs`, `env`, `exec` and the clients. They therefore have a second build as a single script, which
+ * So would the other daily commands that launcher.mjs lists. They therefore have a second build as a single script, which
  * commands/status/launch.ts runs with V8's code cache. test/package/status-script.integration.test.ts covers both.
  */
 import { createHash } from 'node:crypto';
@@ -10,7 +10,7 @@ import { build } from 'esbuild';
 
 /** The modules that cli.ts loads on the way to these commands. Its other lazy imports are the screen and the other commands. */
 const neededByStatus =
-  /\/base\/|\/commands\/(status\/|debug\/|logs\/|env\/|daily\/(exec|client)\.ts|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|stack\/user-files|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
+  /\/base\/|\/commands\/(status\/|debug\/|logs\/|env\/|daily\/|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|stack\/user-files|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
 
 const omitOtherCommands = {
   name: 'omit other commands',

@@ -60,13 +60,14 @@ async function observeOutage(
   verb: MemberOutage['verb'],
   targets: readonly ActionTarget[],
   previous?: Outage,
+  known?: { readonly state: StackState; readonly declared: Declared },
 ): Promise<Outage> {
-  const state = await requireState(session);
+  const state = known?.state ?? (await requireState(session));
   const comesBack = verb === 'restart' || verb === 'recreate';
   const findApplication = (dependencies: ActionDependencies) =>
     listApplications({ ...dependencies, stackState: () => state }, targets).then(({ length }) => length > 0);
   const [declared, systems, hasApplication] = await Promise.all([
-    readDeclared(session, state),
+    known?.declared ?? readDeclared(session, state),
     loadSystemOperations(),
     previous?.hasApplication ?? (comesBack && withMembers(session, findApplication)),
   ]);
@@ -108,9 +109,7 @@ export type ContainersObservation = Outage & {
 };
 
 /** Adds the running containers of the services whose `depends_on` has `restart: true`. */
-async function addDependents(session: Session, request: ContainersRequest): Promise<ContainersRequest> {
-  const state = await requireState(session);
-  const { services } = await readDeclared(session, state);
+function addDependents(request: ContainersRequest, state: StackState, { services }: Declared): ContainersRequest {
   const { targets, startsFirst } = request;
   const starting = startsFirst?.kind === 'services' ? (startsFirst.services ?? []) : [];
   const own = targets.map((target) => containerRowOfTarget(target, state)?.service);
@@ -133,10 +132,12 @@ export async function observeContainers(
   asked: ContainersRequest,
   previous?: ContainersObservation,
 ): Promise<ContainersObservation> {
-  const request = asked.followsDependents ? await addDependents(session, asked) : asked;
+  const state = await requireState(session);
+  const declared = await readDeclared(session, state);
+  const request = asked.followsDependents ? addDependents(asked, state, declared) : asked;
   const { verb, targets, startsFirst } = request;
   const { platform } = session.engine;
-  const outage = await observeOutage(session, verb, targets, previous);
+  const outage = await observeOutage(session, verb, targets, previous, { state, declared });
   const restarts = new Map(targets.map(({ container }) => [container, platform.describeRestart?.(container ?? '')]));
   const first =
     startsFirst?.kind === 'services'

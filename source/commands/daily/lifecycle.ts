@@ -9,7 +9,6 @@ import { summariseResult } from '../../changes/summary.ts';
 import type { ContainerRow } from '../../model/report.ts';
 import { assertValidProjectFiles, describeMissingStack } from '../../model/snapshot.ts';
 import type { StackState } from '../../model/view.ts';
-import type { ComposeService } from '../../platform/compose/compose-file.ts';
 import type { ActionDependencies } from '../../systems/contract/actions/types.ts';
 import { confirm, propose } from '../change/confirm.ts';
 import { exitCodeOfResult } from '../change/exit-codes.ts';
@@ -28,12 +27,17 @@ type Stack = Open & {
   /** The containers that the arguments name, or else all. */
   readonly rows: readonly ContainerRow[];
   readonly allRows: readonly ContainerRow[];
-  /** Empty if the stack has no Compose files that can be read. */
-  readonly services: readonly ComposeService[];
 };
 
 const isRunning = ({ state }: ContainerRow): boolean => state === 'running' || state === 'restarting';
 const isStopped = (row: ContainerRow): boolean => !isRunning(row) && row.state !== 'paused';
+
+/** Empty if the stack has no Compose files that can be read. It inspects every container, so ask only where it matters. */
+async function listDeclaredServices(dependencies: ActionDependencies, state: StackState): Promise<readonly string[]> {
+  const isCompose = state.report.containers.some(({ service }) => service !== null);
+  const compose = isCompose ? await dependencies.compose().catch(fallbackOnStackError(null)) : null;
+  return compose?.project.file.services.map(({ name }) => name) ?? [];
+}
 
 /** With `needsContainers`, a named service must have one, as in Compose's `start`. */
 async function withStack(
@@ -53,15 +57,11 @@ async function withStack(
     assertValidProjectFiles(state.snapshot);
 
     const allRows = state.report.containers.filter((row) => row.state !== 'missing');
-    const isCompose = state.report.containers.some(({ service }) => service !== null);
-    const compose = isCompose ? await dependencies.compose().catch(fallbackOnStackError(null)) : null;
-    const services = compose?.project.file.services ?? [];
+    const declared = needsContainers || args.length === 0 ? [] : await listDeclaredServices(dependencies, state);
     const select = (name: string): readonly ContainerRow[] =>
-      !needsContainers && services.some((service) => service.name === name)
-        ? allRows.filter(({ service }) => service === name)
-        : selectByName(allRows, name);
+      declared.includes(name) ? allRows.filter(({ service }) => service === name) : selectByName(allRows, name);
     const rows = args.length === 0 ? allRows : [...new Set(args.flatMap(select))];
-    const result = await use({ ...context, dependencies, signal, state, rows, allRows, services });
+    const result = await use({ ...context, dependencies, signal, state, rows, allRows });
     return result === null ? 0 : exitCodeOfResult(result);
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -109,7 +109,7 @@ const requestServices = (services: readonly string[], repeatsJobs: boolean) =>
 
 /** Asks to start these containers and what they depend on, or without arguments the stack. */
 async function requestStart(stack: Stack, rows: readonly ContainerRow[]): Promise<ContainersRequest['startsFirst']> {
-  const { args, allRows, services, dependencies, state } = stack;
+  const { args, allRows, dependencies, state } = stack;
   if (allRows.length === 0)
     throw new StackError('precondition.no-container', 'the stack has no containers; `paws-top up` creates them');
   if (args.length === 0) {
@@ -118,8 +118,9 @@ async function requestStart(stack: Stack, rows: readonly ContainerRow[]): Promis
   }
 
   const names = [...new Set(rows.map(({ service }) => service ?? ''))];
-  if (names.length > 0 && names.every((name) => services.some((service) => service.name === name)))
-    return requestServices(names, true);
+  if (names.length === 0) return undefined;
+  const declared = await listDeclaredServices(dependencies, state);
+  if (names.every((name) => declared.includes(name))) return requestServices(names, true);
   const targets = rows.filter((row) => !isRunning(row)).map(toTarget);
   return targets.length === 0 ? undefined : { kind: 'resume', targets, awaits: 'targets' };
 }

@@ -1,5 +1,5 @@
 /**
- * Runs `status`, `logs`, `env`, `exec` and the clients from a single bundled script (build/status-script.mjs), with a
+ * Runs `status` and the other daily commands from a single bundled script (build/status-script.mjs), with a
  * cache of V8's compiled code. The cache is written on exit, so it includes the functions that V8 compiles lazily. That
  * saves a fifth to a third of the CPU time, compared with Node's compile cache.
  */
