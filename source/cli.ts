@@ -232,7 +232,7 @@ function createDependencies(flags: StartFlags, { args, userCommand }: ParsedArgu
 
 /** Opens a monitor for drills. It polls at least every 500 ms, with a probe timeout long enough for a busy machine. */
 async function openDrillMonitor(flags: StartFlags): Promise<DrillMonitor> {
-  const { startDrillMonitor } = await import('./commands/drill/drill-context.ts');
+  const { startDrillMonitor } = await import('./commands/drill/drill-monitor.ts');
   const interval = Math.min(flags.interval, 500);
   const options = { timeoutMs: 900, mayPollFast: true, ignoresJournal: true };
   return startDrillMonitor(await loadMonitor({ ...flags, interval }, options));

@@ -9,12 +9,14 @@
 const firstLines = (platform) =>
   platform === 'win32' ? '#!/usr/bin/env node --' : `#!/bin/sh\n':' //; exec node -- "$0" "$@"`;
 
+/** The commands that start from a single script (status-script.mjs). */
+export const scriptCommands = 'status logs env exec run psql redis-cli start stop restart'.split(' ');
+
 /** Returns the text of dist/cli.js. */
 export const formatLauncher = (platform) => `${firstLines(platform)}
 // Without the dashes, Node.js would itself read an --env-file before we can refuse it, and obey the NODE_OPTIONS in it.
 if (Number(process.versions.node.split('.')[0]) >= 26) {
-  const daily = ['status', 'logs', 'env', 'exec', 'run', 'psql', 'redis-cli', 'start', 'stop', 'restart'];
-  if (daily.includes(process.argv[2])) import('./bundle/status-launch.cjs');
+  if (${JSON.stringify(scriptCommands)}.includes(process.argv[2])) import('./bundle/status-launch.cjs');
   else Promise.all([import('node:module'), import('node:v8')]).then(([{ enableCompileCache }, v8]) => {
     // V8's optimizing compilers cost the screen 17 MB, and would already run while modules load (see low-memory.ts).
     v8.setFlagsFromString('--no-maglev --no-turbofan');

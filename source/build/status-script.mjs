@@ -7,17 +7,22 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { builtinModules } from 'node:module';
 import { build } from 'esbuild';
+import { scriptCommands } from './launcher.mjs';
 
-/** The modules that cli.ts loads on the way to these commands. Its other lazy imports are the screen and the other commands. */
-const neededByStatus =
-  /\/base\/|\/commands\/(status\/|debug\/|logs\/|env\/|daily\/|(target\/ask-for-stack|trust\/ask-early|arguments|ssl-flags|stack\/user-files|hosts|open-monitor|drill\/leftover-faults)\.ts)/;
+/** Lists the lazy imports of cli.ts that only the screen and the other commands reach. A script cannot import them later. */
+function listOmittedImports() {
+  const loaders = readFileSync('source/cli.ts', 'utf8').matchAll(/^ {2}'?([\w-]+)'?: async .*?import\('(.+?)'\)/gm);
+  const ofCommands = [...loaders].filter(([, name]) => !scriptCommands.includes(name)).map(([, , path]) => path);
+  return [...ofCommands, './ui/run.tsx', './commands/screen-dependencies.ts', './commands/completion.ts'];
+}
 
 const omitOtherCommands = {
   name: 'omit other commands',
   setup({ onResolve }) {
+    const omitted = listOmittedImports();
     onResolve({ filter: /^\.\// }, ({ importer, kind, path }) => {
       const isCommand = kind === 'dynamic-import' && /source[\\/]cli\.ts$/.test(importer);
-      return isCommand && !neededByStatus.test(path) ? { external: true } : undefined;
+      return isCommand && omitted.includes(path) ? { external: true } : undefined;
     });
   },
 };

@@ -1,5 +1,5 @@
 import { openActionDependencies } from '../../source/commands/action-dependencies.ts';
-import { startDrillMonitor } from '../../source/commands/drill/drill-context.ts';
+import { startDrillMonitor } from '../../source/commands/drill/drill-monitor.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
 import { connectPlatform } from '../../source/platform/connect.ts';

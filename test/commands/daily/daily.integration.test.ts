@@ -36,7 +36,7 @@ function open(...args: string[]) {
 describe('with one PostgreSQL and one Redis', { timeout }, () => {
   beforeAll(async () => {
     const urls = { DATABASE_URL: 'postgres://shop:s3cret@db/shop', REDIS_URL: 'redis://:t0ken@cache/2' };
-    const healthcheck = { test: ['CMD', 'pg_isready', '-h', '127.0.0.1'], interval: '1s' };
+    const healthcheck = { test: ['CMD', 'pg_isready', '-h', '127.0.0.1'], interval: '1s', start_period: '2m' };
     const db = {
       environment: { POSTGRES_USER: 'shop', POSTGRES_PASSWORD: 's3cret' },
       healthcheck,

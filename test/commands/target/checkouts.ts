@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { execa } from 'execa';
 import { expect, onTestFinished } from 'vitest';
-import { startDrillMonitor } from '../../../source/commands/drill/drill-context.ts';
+import { startDrillMonitor } from '../../../source/commands/drill/drill-monitor.ts';
 import type { ScreenFlags } from '../../../source/commands/flags.ts';
 import { openMonitor } from '../../../source/commands/open-monitor.ts';
 import { createScreenDependencies } from '../../../source/commands/screen-dependencies.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { startAppProbe, waitForHealthyApps } from '../../../source/application/probe.ts';
-import { startDrillMonitor } from '../../../source/commands/drill/drill-context.ts';
+import { startDrillMonitor } from '../../../source/commands/drill/drill-monitor.ts';
 import { waitUntilReady } from '../../../source/drills/plan/readiness.ts';
 import type { StackState } from '../../../source/model/view.ts';
 import type { Monitor } from '../../../source/monitor/types.ts';

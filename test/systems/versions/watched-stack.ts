@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { loadActionCatalogue } from '../../../source/actions/catalogue.ts';
 import type { SystemName } from '../../../source/base/topology.ts';
 import { openActionDependencies } from '../../../source/commands/action-dependencies.ts';
-import { startDrillMonitor } from '../../../source/commands/drill/drill-context.ts';
+import { startDrillMonitor } from '../../../source/commands/drill/drill-monitor.ts';
 import { openMonitor } from '../../../source/commands/open-monitor.ts';
 import type { DrillReport } from '../../../source/model/drills/report.ts';
 import type { Report } from '../../../source/model/report.ts';
