@@ -111,6 +111,10 @@ export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEven
 /** What clients meet while their server is stopped, replaced or restored. */
 export const interruptionKinds: readonly ErrorKind[] = ['disconnected', 'refused', 'unavailable', 'name', 'network'];
 
+/** Whether the time `at` lies within an orderly stop of the whole project. */
+export const wasProjectStopping = (log: readonly StackEvent[], at: number): boolean =>
+  log.some((event) => event.stoppingSince !== undefined && event.stoppingSince <= at && at <= event.at);
+
 /** Whether any action was running at the time `at`, which may be long ago. */
 export const wasActionRunning = (log: readonly StackEvent[], at: number): boolean =>
   log.some((event) => isActionAnnouncement(event) && event.at <= at && !isAnnouncedActionOver(event, log, at));

@@ -3,7 +3,7 @@ import type { StackEvent } from '../../base/events.ts';
 import type { LoggedError } from '../../evidence/services/types.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { StackView } from '../../model/view.ts';
-import { interruptionKinds, wasActionRunning } from '../../stack/incident-signals.ts';
+import { interruptionKinds, wasActionRunning, wasProjectStopping } from '../../stack/incident-signals.ts';
 import type { ListedError, PaneOptions } from '../../systems/contract/pane.ts';
 import type { ModelPart } from '../frame/screen.ts';
 
@@ -48,12 +48,12 @@ export function explainNoErrors({ snapshot }: StackView): string {
 }
 
 /**
- * Whether an error is an interruption that the user has confirmed: it began and ended during actions. A drill's errors
- * are listed, because they are what it is meant to show.
+ * Whether an error is an interruption that the user has confirmed: it began and ended during actions, or while the
+ * project was stopped. A drill's errors are listed, because they are what it is meant to show.
  */
 function isCausedByAction(error: ErrorRow, events: readonly StackEvent[]): boolean {
   if (error.isOngoing || !interruptionKinds.includes(error.kind)) return false;
-  return wasActionRunning(events, error.firstAt) && wasActionRunning(events, error.lastAt);
+  return [error.firstAt, error.lastAt].every((at) => wasActionRunning(events, at) || wasProjectStopping(events, at));
 }
 
 const isSameError = (row: ErrorRow, error: LoggedError): boolean =>

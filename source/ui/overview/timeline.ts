@@ -8,6 +8,7 @@ import {
 import { formatPreciseDuration, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { Incident } from '../../model/incident.ts';
 import type { StackView } from '../../model/view.ts';
+import { wasProjectStopping } from '../../stack/incident-signals.ts';
 import type { Pane } from '../../systems/contract/pane.ts';
 import { applyFilter } from '../../text/filter.ts';
 import { hangingIndentSpans, type Spans, span, spansWidth, type TextSpan } from '../../text/spans.ts';
@@ -40,12 +41,32 @@ const summariseEvent = (event: StackEvent): TextSpan =>
 /** What paws-top itself did along the way. Only the list of all events has these. */
 const bookkeepingCodes: readonly EventCode[] = ['monitor.started', 'action.command', 'action.step', 'action.ended'];
 
-/** A verdict that follows from an ordinary start or stop says nothing that the containers' events do not. */
-const isBookkeeping = ({ code, isExpected }: StackEvent): boolean => isExpected || bookkeepingCodes.includes(code);
+/** These are alarms, unless the monitor has lowered them because an ordinary start or stop explains them. */
+const consequenceCodes = /\.(member-unresponsive|leader-lost|quorum-lost|link-lost|not-writable|not-streaming)$/;
+
+/** Whether an event is paws-top's own, or says nothing that the events of containers and systems do not. */
+function isBookkeeping({ code, level, text, isExpected }: StackEvent): boolean {
+  if (code === 'verdict.stack-changed') return level === 'info' || !text.includes(':');
+  return isExpected || bookkeepingCodes.includes(code) || (level === 'info' && consequenceCodes.test(code));
+}
+
+/** `redis ok → down: WHY` becomes `redis is down: WHY`. A reason about the `containers` names its service itself. */
+function rewordVerdict(event: StackEvent): StackEvent {
+  if (!event.code.startsWith('verdict.')) return event;
+  const text = event.text
+    .replace(/^containers (?:\w+ →|remains) (?!ok)\w+: /, '')
+    .replace(/^containers \w+ → /, 'the services are ')
+    .replace(/^(\S+) \w+ → /, '$1 is ');
+  return { ...event, text };
+}
 
 const changesCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
 const listStackChanges = (events: readonly StackEvent[]): readonly StackEvent[] =>
-  changesCache.getOrInsertComputed(events, () => listShownEvents(events).filter((event) => !isBookkeeping(event)));
+  changesCache.getOrInsertComputed(events, () =>
+    listShownEvents(events)
+      .filter((event) => !isBookkeeping(event))
+      .map(rewordVerdict),
+  );
 
 const shownCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
 
@@ -66,7 +87,7 @@ function isRequestedStop({ code, at, by }: StackEvent, projectStops: readonly St
   if (!exitCodes.includes(code)) return false;
   // A crash during an action is attributed to the action too, so an error's exit stays a fault there.
   if (initiatorOf(by) === 'action' && code !== 'container.failed') return true;
-  return projectStops.some((stop) => (stop.stoppingSince ?? stop.at) <= at && at <= stop.at);
+  return wasProjectStopping(projectStops, at);
 }
 
 /** An action's events begin with its title, such as `restart web`. Its result says the same in better words. */

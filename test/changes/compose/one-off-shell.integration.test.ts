@@ -40,7 +40,7 @@ const listContainers = async () => (await docker.listContainers({ all: true, fil
 async function select(service: string, ...args: string[]): Promise<PtyTerminal> {
   const screen = openTerminal({ args, cwd: project.folder, env: { PAWS_PROJECT: undefined } });
   onTestFinished(screen.close);
-  await screen.waitFor(/absent +not started/);
+  await screen.waitFor(/2 not started: absent/);
   screen.press('/');
   screen.press(service);
   await screen.waitFor(new RegExp(`/ ?${service}`));

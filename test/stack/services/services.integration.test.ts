@@ -269,6 +269,14 @@ if (runsLongScenarios()) {
     await expect.poll(readProblems, patience).toEqual([]);
   });
 
+  test('alike servers share one note about their data, with the steps for each', async () => {
+    const db = { ...(await database()), volumes: [] };
+    const project = create({ db1: db, db2: db });
+    await project.compose('up -d --wait');
+    const notes = (await project.status()).verdict.reasons.filter(({ code }) => code === 'containers.volatile-data');
+    expect(notes).toMatchObject([{ members: ['db1', 'db2'], fix: expect.stringMatching(/db1-1.*db2-1/s) }]);
+  });
+
   test("data outside its volume is a note, and the doctor's fix moves it there", async () => {
     const db = await database();
     const project = create({ db: { ...db, volumes: ['data:/var/lib/postgres'] } });

@@ -2,6 +2,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
+import { createProject, server } from '../../changes/compose/own-project.ts';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { openTerminal } from '../../helpers/pty.ts';
 import { openTestRecording } from '../../monitor/recordings.ts';
@@ -85,4 +86,26 @@ test('the overview leads to details, errors and commands, and neither it nor a r
   const readProcessState = async () => (await execa('ps', ['-o', 'stat=', '-p', String(terminal.pid)])).stdout;
   await expect.poll(readProcessState).toMatch(/^S/);
   await press('Enter', /sampled: too many lines from web/);
+});
+
+test('a crash takes the selection and moves no pane, and a stop of the project is not red', async () => {
+  const unused = { admin: server, docs: server, mail: server };
+  const own = createProject({ 'compose.yaml': { services: { api: server, worker: server, ...unused } } });
+  onTestFinished(own.remove);
+  await own.compose('up -d api worker');
+  const terminal = openTerminal({ args: ['--project', own.name], cwd: own.folder, columns: 80, rows: 24 });
+  onTestFinished(terminal.close);
+  const listRows = (): readonly string[] => terminal.screen().split('\n');
+  const locateTitles = () => listRows().map((row) => /^ (\w) .*──/.exec(row)?.[1]);
+  await terminal.waitFor(/● OK.*worker +running.*\n 3 not started: admin, docs, mail .*l Log/s, 60_000);
+  const titles = locateTitles();
+
+  await own.compose('kill worker');
+  await terminal.waitFor(() => /worker +exited 137/.test(listRows()[terminal.inverseRow()] ?? ''), 30_000);
+  expect(locateTitles()).toEqual(titles);
+
+  await own.compose('stop');
+  await terminal.waitFor(/STOPPED.*api +stopped/s, 30_000);
+  expect(locateTitles()).toEqual(titles);
+  expect(terminal.screen()).not.toMatch(/[✖▲]|failing/);
 });

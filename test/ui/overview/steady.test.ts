@@ -160,6 +160,9 @@ test("the timeline says what happened to the stack, without paws-top's bookkeepi
     { code: 'container.stopped', text: 'backend stopped', by: `action ${title}` },
     { code: 'verdict.changed', text: 'containers ok → degraded', isExpected: true },
     { code: 'action.finished', text: `${title}: backend restarted`, ends: title },
+    { code: 'redis.leader-lost', text: 'no master' },
+    { code: 'verdict.stack-changed', level: 'bad', text: 'stack degraded → down' },
+    { code: 'verdict.changed', text: 'redis down → ok' },
     { code: 'action.ended', text: 'snapshot ended', ends: 'snapshot' },
   ];
   const view = viewOf(
@@ -171,5 +174,6 @@ test("the timeline says what happened to the stack, without paws-top's bookkeepi
     'requested: restart backend',
     'backend stopped · during restart backend',
     'backend restarted',
+    'redis is ok',
   ]);
 });
