@@ -274,7 +274,7 @@ if (runsLongScenarios()) {
     const project = create({ db1: db, db2: db });
     await project.compose('up -d --wait');
     const notes = (await project.status()).verdict.reasons.filter(({ code }) => code === 'containers.volatile-data');
-    expect(notes).toMatchObject([{ members: ['db1', 'db2'], fix: expect.stringMatching(/db1-1.*db2-1/s) }]);
+    expect(notes).toMatchObject([{ members: ['db1', 'db2'], mend: expect.stringMatching(/db1-1.*db2-1/s) }]);
   });
 
   test("data outside its volume is a note, and the doctor's fix moves it there", async () => {
