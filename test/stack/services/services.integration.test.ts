@@ -273,7 +273,9 @@ if (runsLongScenarios()) {
     const db = { ...(await database()), volumes: [] };
     const project = create({ db1: db, db2: db });
     await project.compose('up -d --wait');
-    const notes = (await project.status()).verdict.reasons.filter(({ code }) => code === 'containers.volatile-data');
+    const notes = (await project.status()).verdict.reasons.filter(
+      ({ code }: { code: string }) => code === 'containers.volatile-data',
+    );
     expect(notes).toMatchObject([{ members: ['db1', 'db2'], mend: expect.stringMatching(/db1-1.*db2-1/s) }]);
   });
 
