@@ -11,6 +11,7 @@ export async function* gzipBatches(batches: AsyncIterable<Buffer>): AsyncGenerat
   for await (const batch of batches) {
     // With room for all of its output, zlib need not wait for the main thread in between.
     const chunkSize = Math.max(batch.length, constants.Z_DEFAULT_CHUNK);
+    // A smaller window is faster on some rows, but can double the size of wide, similar ones.
     members.push(promisify(gzip)(batch, { level: constants.Z_BEST_SPEED, chunkSize }));
     if (members.length === maxParallelBatches) yield* members.splice(0, 1);
   }
