@@ -3,6 +3,7 @@ import { debug } from '../base/debug.ts';
 import { StackError } from '../base/errors.ts';
 import { formatList } from '../base/format.ts';
 import { saveChangePeriod } from '../evidence/change-periods.ts';
+import { announceChange } from '../journal/announce.ts';
 import { withStackLock } from '../journal/stack-lock.ts';
 import { assertUnblocked, createOutdatedError } from './blockers.ts';
 import { assertAccepted, assertPermitted, type Consent, findUncovered, type JudgedPlan } from './guard.ts';
@@ -25,7 +26,9 @@ export function runChange({ request, observed }: Proposal, consent: Consent, run
   return withStackLock(session.engine.env, session.project, async () => {
     await assertPermitted(session, consent);
     // There is nothing to undo. The entry tells other processes what the holder of the lock is doing.
-    const end = await session.connection?.journalUndo(title, []);
+    const { project, engine, connection } = session;
+    const end = await (connection?.journalUndo(title, []) ??
+      announceChange({ env: engine.env, project, engine: engine.platform.address, what: title }));
     const runner = new Runner(run, consent);
     const from = Date.now();
     try {
@@ -37,8 +40,8 @@ export function runChange({ request, observed }: Proposal, consent: Consent, run
       if (state !== null) progress.left(state);
       throw error;
     } finally {
-      await saveChangePeriod(session.project, { from, to: Date.now() }, session.engine.env);
-      await end?.();
+      await saveChangePeriod(project, { from, to: Date.now() }, engine.env);
+      await end();
     }
   });
 }

@@ -96,6 +96,7 @@ export function openMonitor({
 }): Monitor {
   // Finds the drill that caused a container's event. It finds none until the drill tracker has loaded, below.
   let findInitiator: NonNullable<MonitorOptions['findInitiator']> = () => null;
+  let isChangeRunning = (_at: number): boolean => false;
   const host = flags.host ?? null;
   let engineAddress = '';
   /** Tells a watchdog in which stack and on which engine it must remove the heartbeat's test writes. */
@@ -153,13 +154,14 @@ export function openMonitor({
     timeoutMs,
     now: Date.now,
     findInitiator: (container, at) => findInitiator(container, at),
+    isChangeRunning: (at) => isChangeRunning(at),
   });
   if (debug !== null) logVerdictChanges(monitor);
 
   // Loaded in the background, so that it does not delay the first frame.
   if (isContinuous) {
     void import('./drill/track-drills.ts').then(({ trackDrillsOnTimeline }) => {
-      findInitiator = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
+      ({ findInitiator, isChangeRunning } = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null }));
     });
   }
   // Start to answer `status` once the monitor has published its first state.

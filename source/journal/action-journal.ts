@@ -6,7 +6,7 @@ import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from './heal.ts';
 import { isEntryOnEngine, type Journal, openJournal } from './journal.ts';
-import { actionMarker, isActionEntry, isAttachmentEntry, listUndoCommands } from './journal-entry.ts';
+import { actionMarker, defaultActionMaxMs, isActionEntry, isAttachmentEntry, listUndoCommands } from './journal-entry.ts';
 import { isHeldForChange, lockFolderOf, lockStack } from './stack-lock.ts';
 import { startWatchdog } from './watchdog.ts';
 
@@ -28,9 +28,6 @@ type Context = ActionJournalOptions & {
   readonly ownEntryIds: Set<string>;
 };
 
-/** How long other processes leave an entry alone while its owner is alive. No action takes nearly this long. */
-const defaultMaxMs = 3_600_000;
-
 /**
  * Records an action's temporary changes in the fault journal. An action holds the same lock as drills, so only one
  * process changes the stack at a time. If this process is killed, a watchdog process undoes the changes: for example, a
@@ -47,7 +44,7 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
   return {
     pendingChanges: () => listPendingChanges(context),
     undoLeftovers: (options) => undoLeftovers(context, options?.waits === true),
-    journalUndo: (what, undo, { maxMs = defaultMaxMs } = {}) => beginChange(context, { what, undo, maxMs }),
+    journalUndo: (what, undo, { maxMs = defaultActionMaxMs } = {}) => beginChange(context, { what, undo, maxMs }),
   };
 }
 

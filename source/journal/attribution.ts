@@ -18,6 +18,14 @@ const clockToleranceMs = 250;
 /** The effect of a request to a system may appear up to this long after its journal entry ends, in ms. */
 const effectDelayMs = 3_000;
 
+/** Whether a requested change of the project runs at `at`, or has only just ended, and no drill or fault has followed it. */
+export function isChangeRunning(tracker: FaultTracker, at: number): boolean {
+  const recent = tracker.poll().filter(({ endedAt }) => endedAt === null || at <= endedAt + effectDelayMs);
+  // The runner's entry is the one without undo steps. One with such steps may stay for days, if they fail.
+  const latest = recent.findLast(({ entry }) => !isActionEntry(entry) || entry.undo.length === 0)?.entry;
+  return latest !== undefined && isActionEntry(latest) && at <= latest.deadlineAt;
+}
+
 /**
  * Creates a function that names the drill or action that caused an event, using the fault journal. A container event
  * matches the entry with an undo step for that container. If `container` is null, the event came from a request to a

@@ -15,10 +15,11 @@ export type TrackedFault = { readonly entry: JournalEntry; endedAt: number | nul
 
 /** How long ended entries are remembered, in ms, because the events of an undo arrive slightly later. */
 const retentionMs = 60_000;
+const sections = ['faults', 'announcements'] as const;
 
 /**
  * A read-only view of a project's fault journal, where every drill or action records what it is about to do. Each poll
- * lists one small directory and reads only new files. `project` returns '' while the project is unknown.
+ * lists two small directories and reads only new files. `project` returns '' while the project is unknown.
  */
 export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string, now: () => number = Date.now) {
   const tracked = new Map<string, TrackedFault>();
@@ -56,8 +57,9 @@ export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string
       trackedProject = name;
       if (name === '') return [];
 
-      const folder = join(projectStateDir(env, name), 'faults');
-      const files = new Set(readDirOrEmpty(folder).filter((file) => file.endsWith('.json')));
+      const folder = projectStateDir(env, name);
+      const paths = sections.flatMap((section) => readDirOrEmpty(join(folder, section)).map((file) => join(section, file)));
+      const files = new Set(paths.filter((file) => file.endsWith('.json')));
       readNewEntries(folder, files);
       markEndedEntries(files);
       previousPollAt = now();

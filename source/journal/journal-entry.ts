@@ -73,6 +73,9 @@ export const listUndoCommands = ({ undo }: Pick<JournalEntry, 'undo'>): readonly
 /** The `drill` field of the entries that actions write. */
 export const actionMarker = 'action';
 
+/** How long other processes leave an entry alone while its owner is alive. No action takes nearly this long. */
+export const defaultActionMaxMs = 3_600_000;
+
 export const isActionEntry = ({ drill }: Pick<JournalEntry, 'drill'>): boolean => drill === actionMarker;
 
 /** Whether the entry is for a relay (a proxy) in a client's container. A relay changes no member, so it blocks no drill. */

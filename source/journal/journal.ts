@@ -28,7 +28,7 @@ export type JournalListing = {
   readonly unreadable: readonly string[];
 };
 
-type JournalSection = 'faults' | 'cleanups' | 'starts';
+type JournalSection = 'faults' | 'cleanups' | 'starts' | 'announcements';
 type JournalLocation = { readonly env: NodeJS.ProcessEnv; readonly project: string; readonly section?: JournalSection };
 
 const suffix = '.json';

@@ -1,4 +1,4 @@
-import type { EventInput, StackEvent } from '../base/events.ts';
+import { type EventInput, initiatorOf, type StackEvent } from '../base/events.ts';
 import type { Container } from '../base/topology.ts';
 import { containerEventSourceOf, type PlatformConnectionStatus } from '../model/snapshot.ts';
 import type { ContainerEvent, ContainerEventType } from '../platform/container.ts';
@@ -23,6 +23,8 @@ type AttributionDependencies = {
   readonly engine?: () => PlatformConnectionStatus | undefined;
   readonly log: () => readonly StackEvent[];
 };
+
+const crashCodes: readonly string[] = ['container.failed', 'container.out-of-memory'];
 
 /** Creates the functions that add an accurate time and the initiator (a drill or action) to events that lack them. */
 export function createMonitorEventAttributor({
@@ -63,7 +65,9 @@ export function createMonitorEventAttributor({
       let initiator = findInitiator({ id: engineEvent.containerId, type: engineEvent.type }, at);
       // An event marked `cause` may start an incident. Attribute it to the action that was running on its subject.
       initiator ??= event.mark === 'cause' ? runningActionOn(log(), event.subject, at) : null;
-      return { ...event, at, by: initiator };
+      // An action did not ask for a crash that happens while it runs.
+      const isCrash = event.source === 'docker' && crashCodes.includes(event.code) && !shutdowns.wasSignalled(engineEvent.containerId);
+      return { ...event, at, by: isCrash && initiatorOf(initiator) === 'action' ? null : initiator };
     },
     /** Adds the initiator to an event such as a requested failover, because the system does not report who asked for it. */
     attributePushedEvent(event: EventInput): EventInput {

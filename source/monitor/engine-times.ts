@@ -25,6 +25,8 @@ const maxSeriesGapMs = 5_000;
 export function createShutdownTracker(onStopRequest: (container: string) => void = () => {}) {
   /** By container ID: when the container got the first terminating signal of its shutdown, and when it exited. */
   const signalledAt = new Map<string, number>();
+  /** The IDs of the containers whose shutdown began with SIGKILL, which is a fault rather than a stop. */
+  const killed = new Set<string>();
   const exitedAt = new Map<string, number>();
   /** A series is several containers of one project that are stopped one after another, as by `compose down`. */
   const seriesByProject = new Map<string | null, { readonly since: number; readonly lastAt: number }>();
@@ -41,6 +43,7 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
 
   function forgetOldSignals(now: number): void {
     for (const [id, at] of signalledAt) if (now - at > maxShutdownMs) signalledAt.delete(id);
+    for (const id of killed) if (!signalledAt.has(id)) killed.delete(id);
   }
 
   function recordEvent({ containerId, name, type, at, signal }: ContainerEvent): void {
@@ -53,7 +56,11 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
 
     // The SIGKILL that follows an ignored SIGTERM belongs to the same shutdown.
     const firstSignalAt = signalledAt.get(containerId);
-    if (firstSignalAt === undefined || at - firstSignalAt > maxShutdownMs) signalledAt.set(containerId, at);
+    if (firstSignalAt === undefined || at - firstSignalAt > maxShutdownMs) {
+      signalledAt.set(containerId, at);
+      if (signal === sigkill) killed.add(containerId);
+      else killed.delete(containerId);
+    }
     if (signal === sigterm) onStopRequest(name);
   }
 
@@ -73,6 +80,7 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
     },
     /** Whether the container has been told to stop, and is not yet assumed to have survived that. */
     wasSignalled: (containerId = ''): boolean => Date.now() - (signalledAt.get(containerId) ?? 0) <= maxShutdownMs,
+    wasKilled: (containerId: string): boolean => killed.has(containerId),
     /** Whether the container has just exited and not been started since, regardless of its last inspected state. */
     hasEnded: ({ containerId, at }: ContainerEvent): boolean =>
       at - (exitedAt.get(containerId) ?? Number.NEGATIVE_INFINITY) <= exitWindowMs,

@@ -418,7 +418,7 @@ class StackMonitor {
   async #loadStartAndStop(): Promise<void> {
     if (!this.#options.followsProject || this.#startAndStop !== null) return;
     const { StartAndStopTracker } = await import('../stack/start-and-stop.ts');
-    this.#startAndStop = new StartAndStopTracker(this.#shutdowns);
+    this.#startAndStop = new StartAndStopTracker(this.#shutdowns, this.#options.isChangeRunning);
   }
 
   /** Loads what earlier runs have saved about which members replicated from which. */
@@ -689,7 +689,9 @@ class StackMonitor {
   #onContainerEvent(event: ContainerEvent): void {
     this.#shutdowns.record([event]);
     const change = this.#isFirstPollDone ? this.#attributor.toTimelineEvent(event) : null;
-    if (change !== null) this.#log.add([change], this.#options.now());
+    if (change === null) return;
+    const now = this.#options.now();
+    this.#log.add([this.#startAndStop?.lowerIfRequested(change, event.containerId, now) ?? change], now);
   }
 
   #onPushedEvents(pushed: readonly EventInput[]): void {

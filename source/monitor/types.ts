@@ -176,6 +176,8 @@ export type MonitorOptions = {
   /** Loads the store of replication links. If omitted, observed links are not saved for later runs. */
   readonly loadLinkArchive?: () => Promise<LinkArchive>;
   readonly findInitiator?: InitiatorLookup;
+  /** Whether any paws-top process is making a requested change of the project at this time (epoch ms). */
+  readonly isChangeRunning?: (at: number) => boolean;
   readonly intervalMs: number;
   /** The timeout for one request to a member. */
   readonly timeoutMs: number;

@@ -223,7 +223,9 @@ function precedingEvents(incidents: Incidents, event: StackEvent, component: Sta
 
     newestFirst.push(earlier);
     // A cause counts throughout `causeWindowMs`, but any other problem only if it happened shortly before the event.
-    const isSymptom = signal.cause || (signal.isProblem && event.at - earlier.at <= incidentLookbackMs);
+    // So does an outage that was logged calmly during a requested change, and has outlasted it.
+    const isExcusedOutage = earlier.level === 'info' && signal.acceptsWrites === false;
+    const isSymptom = signal.cause || isExcusedOutage || (signal.isProblem && event.at - earlier.at <= incidentLookbackMs);
     if (isSymptom) countToFirstSymptom = newestFirst.length;
   }
   return newestFirst.slice(0, countToFirstSymptom).reverse();

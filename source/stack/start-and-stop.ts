@@ -1,11 +1,14 @@
 /**
- * Tells an ordinary start or stop from a failure. The verdict changes in both cases, but a change that is *expected*
- * opens no incident. A crash ends the expectation at once, and so does a start that has made no progress for too long.
+ * Tells an ordinary start or stop, or a change requested from paws-top, from a failure. The verdict changes in both cases,
+ * but a change that is *expected* opens no incident. A crash ends the expectation at once, and so does the end of the
+ * requested change, or a start that has made no progress for too long.
  */
-import type { ChangeEvent, StackComponent } from '../base/events.ts';
+import type { ChangeEvent, EventCode, StackComponent } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { problemsOf } from '../model/finding.ts';
 import type { ContainerRow, Report } from '../model/report.ts';
+import { clustersIn } from './clusters.ts';
+import { exitEventCode } from './container-differences.ts';
 import { formatContainerLabel } from './container-rules.ts';
 import { hasFailed } from './project-rules.ts';
 import { restateVerdict } from './verdict-differences.ts';
@@ -13,6 +16,8 @@ import { restateVerdict } from './verdict-differences.ts';
 /** What only the engine's events show: an exit code does not tell whether the exit was asked for. */
 export type StopRequests = {
   wasSignalled(containerId: string): boolean;
+  /** Whether its first signal was SIGKILL. */
+  wasKilled(containerId: string): boolean;
   /** When the project's current series of stops began, in epoch ms; null if there is none. */
   stoppingSince(project: string, now: number): number | null;
 };
@@ -22,6 +27,7 @@ const maxStallMs = 30_000;
 
 export class StartAndStopTracker {
   readonly #stops: StopRequests;
+  readonly #isChangeRunning: (at: number) => boolean;
   #previous: Report | null = null;
   /** The project has not been ok since it was last stopped, and nothing has failed. */
   #isComingUp = false;
@@ -31,9 +37,13 @@ export class StartAndStopTracker {
   #applicationStopSince: number | null = null;
   /** The components that are not ok only because of an expected start or stop, and so have no incident. */
   readonly #excused = new Set<StackComponent>();
+  /** The components whose containers the running change has affected, and those with a crash since it began. */
+  readonly #changing = new Set<StackComponent>();
+  readonly #crashed = new Set<StackComponent>();
 
-  constructor(stops: StopRequests) {
+  constructor(stops: StopRequests, isChangeRunning: (at: number) => boolean = () => false) {
     this.#stops = stops;
+    this.#isChangeRunning = isChangeRunning;
   }
 
   get isComingUp(): boolean {
@@ -47,6 +57,7 @@ export class StartAndStopTracker {
     if (report.project === undefined && this.#excused.size === 0) return events;
 
     this.#followProgress(previous, report, at);
+    this.#followChange(previous, report, at);
     const marked = events.map((event) => this.#markIfExpected(event, report, at));
     const unhealthy = new Set(problemsOf(report.verdict).map(({ system }) => system));
     const overdue: ChangeEvent[] = [];
@@ -86,13 +97,54 @@ export class StartAndStopTracker {
     else if (hasNewServer) this.#isComingUp = true;
   }
 
+  /** Updates `#changing` and `#crashed`. A server refuses its clients as soon as it is signalled, long before it exits. */
+  #followChange(previous: Report | null, report: Report, at: number): void {
+    const before = new Map(previous?.containers.map((row) => [row.name, row]));
+    const affected = report.containers.filter(
+      ({ id, name, state }) => before.get(name)?.state !== state || (state === 'running' && this.#stops.wasSignalled(id)),
+    );
+    // Asking reads the journal, which a quiet project can do without.
+    if (affected.length + this.#changing.size === 0) return;
+    if (previous === null || !this.#isChangeRunning(at)) {
+      this.#changing.clear();
+      this.#crashed.clear();
+      return;
+    }
+
+    for (const row of affected) {
+      const component = row.role === null || row.role === 'backend' ? 'containers' : row.role;
+      // The applications notice the outage of a server too.
+      this.#changing.add('containers');
+      // A cluster's failover stays a planned incident, which measures its downtime and its lost writes.
+      const servers = report.containers.filter(({ role }) => role === component);
+      if (component !== 'containers' && servers.length <= clustersIn(report, component).length) this.#changing.add(component);
+
+      const hasCrashed = row.state === 'exited' && !this.#isRequestedExit(exitEventCode(row.exitCode), row.id);
+      if (hasCrashed || row.state === 'restarting') this.#crashed.add(component);
+    }
+  }
+
+  /** A program that is told to stop may exit with any code, or outlast its grace period and be killed. */
+  #isRequestedExit(code: EventCode, id: string): boolean {
+    if (code !== 'container.failed' && code !== 'container.killed') return code === 'container.stopped';
+    return this.#stops.wasSignalled(id) && !this.#stops.wasKilled(id);
+  }
+
+  /** Lowers the event of a container to `info` if a requested change has stopped, paused or removed it. */
+  lowerIfRequested<Event extends ChangeEvent>(event: Event, containerId: string, at: number): Event {
+    const { code } = event;
+    const isStep = code === 'container.paused' || code === 'container.missing' || this.#isRequestedExit(code, containerId);
+    return isStep && this.#isChangeRunning(at) ? { ...event, level: 'info' } : event;
+  }
+
   #hasStalled(at: number): boolean {
     return at - this.#progressAt > maxStallMs;
   }
 
-  /** Whether a start or a stop explains why this component is not ok. */
+  /** Whether a start, a stop or a requested change explains why this component is not ok. */
   #isExpected(component: StackComponent, report: Report, at: number): boolean {
     if (component === 'engine' || report.project === undefined) return false;
+    if (this.#changing.has(component) && !this.#crashed.has(component)) return true;
     if (this.#isComingUp || report.project.state === 'stopping' || this.#isGoingDown(report, at)) return true;
     // In a running project, a server that stops or starts is an outage or a loss of redundancy.
     if (component !== 'containers' || this.#hasStalled(at)) return false;
@@ -124,9 +176,13 @@ export class StartAndStopTracker {
     return ['created', 'removing', 'dead'].includes(state) || (state === 'exited' && this.#stops.wasSignalled(id));
   }
 
-  /** Lowers an alarming event to `info` if a start or a stop explains it. The engine's own events keep their level. */
+  /** Lowers an alarming event to `info` if a start, a stop or a requested change explains it. */
   #markIfExpected(event: ChangeEvent, report: Report, at: number): ChangeEvent {
-    if (event.source === 'docker' || (event.level !== 'bad' && event.level !== 'warning')) return event;
+    if (event.level !== 'bad' && event.level !== 'warning') return event;
+    if (event.source === 'docker') {
+      const row = report.containers.find((container) => formatContainerLabel(container) === event.subject);
+      return this.lowerIfRequested(event, row?.id ?? '', at);
+    }
 
     const sourceSystem = event.source === 'paws-top' || event.source === 'k8s' ? null : event.source;
     const component = event.system ?? sourceSystem;

@@ -14,9 +14,10 @@ const exited = (exitCode: number) => ({ state: 'exited', health: 'none', exitCod
 
 /** Follows a healthy project through changes of the containers whose services match. */
 function watch() {
+  const request = { isRunning: false };
   const log = createEventLog();
   const stops = createShutdownTracker();
-  const tracker = new StartAndStopTracker(stops);
+  const tracker = new StartAndStopTracker(stops, () => request.isRunning);
   let snapshot = healthySnapshot({ project: { profiles: [], inactiveServices: [] } });
   let known: DiffBaseline | null = null;
   let at = Date.now();
@@ -38,9 +39,9 @@ function watch() {
     return report;
   }
 
-  function record(services: RegExp, type: 'started' | 'signalled'): void {
+  function record(services: RegExp, type: 'started' | 'signalled', signal = 15): void {
     const rows = snapshot.containers.filter(({ service }) => services.test(service ?? ''));
-    stops.record(rows.map(({ id, name }) => ({ containerId: id, name, project: snapshot.stack, type, at })));
+    stops.record(rows.map(({ id, name }) => ({ containerId: id, name, project: snapshot.stack, type, at, signal })));
   }
 
   function stop(services: RegExp) {
@@ -51,7 +52,8 @@ function watch() {
   const wait = (ms: number) => change(/./, {}, ms);
   wait(0);
   const incidents = () => log.incidents.map(({ system, to }) => `${system} ${to === null ? 'open' : 'closed'}`);
-  return { change, stop, wait, incidents };
+  const alarms = () => log.events.filter(({ level }) => level === 'bad' || level === 'warning').map(({ text }) => text);
+  return { change, record, stop, wait, incidents, alarms, request };
 }
 
 test('a project that stops and starts in stages leaves no incident', () => {
@@ -124,4 +126,46 @@ test('a hung start lowers the verdict at once, and becomes an incident', () => {
   expect(incidents()).toEqual(['containers open']);
   change(/./, running);
   expect(incidents()).toEqual(['containers closed']);
+});
+
+test.each([exited(143), exited(137), exited(1), { state: 'paused' }, { state: 'missing' }] as const)(
+  'a requested change that leads through %o raises no alarm, however long it takes',
+  (state) => {
+    const { change, record, wait, incidents, alarms, request } = watch();
+    request.isRunning = true;
+    record(/backend/, 'signalled');
+    change(/backend/, state);
+    wait(40_000);
+    change(/backend/, running);
+    request.isRunning = false;
+    wait(1_000);
+    expect([alarms(), incidents()]).toEqual([[], []]);
+  },
+);
+
+test('a problem that outlasts a requested change becomes an alarm', () => {
+  const { change, wait, incidents, alarms, request } = watch();
+  request.isRunning = true;
+  change(/backend/, { state: 'paused' });
+  request.isRunning = false;
+  wait(1_000);
+  expect([alarms(), incidents()]).toEqual([[expect.stringContaining('containers remains')], ['containers open']]);
+});
+
+test.each([
+  ['a crash', null, 1, 'failed (exit 1)'],
+  ['a kill', 9, 137, 'killed (exit 137)'],
+])('%s during a requested change is an alarm at once', (_name, signal, exitCode, text) => {
+  const { change, record, alarms, request } = watch();
+  request.isRunning = true;
+  if (signal !== null) record(/backend/, 'signalled', signal);
+  change(/backend/, exited(exitCode));
+  expect(alarms()).toContainEqual(expect.stringContaining(text));
+});
+
+test("a requested stop of a cluster's member stays an incident", () => {
+  const { stop, incidents, request } = watch();
+  request.isRunning = true;
+  stop(/etcd1/);
+  expect(incidents()).toEqual(['etcd open']);
 });
