@@ -6,7 +6,13 @@ import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { JournalEntry } from '../systems/contract/drills/types.ts';
 import { type HealOptions, healJournals, isAbandonedEntry } from './heal.ts';
 import { isEntryOnEngine, type Journal, openJournal } from './journal.ts';
-import { actionMarker, defaultActionMaxMs, isActionEntry, isAttachmentEntry, listUndoCommands } from './journal-entry.ts';
+import {
+  actionMarker,
+  defaultActionMaxMs,
+  isActionEntry,
+  isAttachmentEntry,
+  listUndoCommands,
+} from './journal-entry.ts';
 import { isHeldForChange, lockFolderOf, lockStack } from './stack-lock.ts';
 import { startWatchdog } from './watchdog.ts';
 

@@ -7,7 +7,12 @@ import { currentProcessIdentity } from '../base/process/identity.ts';
 import { isEntryOnEngine, openJournal } from './journal.ts';
 import { actionMarker, defaultActionMaxMs } from './journal-entry.ts';
 
-type Change = { readonly env: NodeJS.ProcessEnv; readonly project: string; readonly engine: string; readonly what: string };
+type Change = {
+  readonly env: NodeJS.ProcessEnv;
+  readonly project: string;
+  readonly engine: string;
+  readonly what: string;
+};
 
 /** Call this under the stack's lock. Returns the function to call when the change is over. Neither ever rejects. */
 export async function announceChange({ env, project, engine, what }: Change): Promise<() => Promise<void>> {
@@ -21,7 +26,18 @@ export async function announceChange({ env, project, engine, what }: Change): Pr
     for (const entry of (await journal.list()).entries)
       if (entry.owner.pid !== owner.pid && isEntryOnEngine(env, entry, engine)) await journal.remove(entry.id);
     const times = { createdAt, deadlineAt: createdAt + defaultActionMaxMs };
-    await journal.write({ schema: 1, id, project, host: null, engine, drill: actionMarker, what, ...times, undo: [], owner });
+    await journal.write({
+      schema: 1,
+      id,
+      project,
+      host: null,
+      engine,
+      drill: actionMarker,
+      what,
+      ...times,
+      undo: [],
+      owner,
+    });
   }
 
   await write().catch(ignoreError('announce the change'));

@@ -58,7 +58,9 @@ export function createFaultTracker(env: NodeJS.ProcessEnv, project: () => string
       if (name === '') return [];
 
       const folder = projectStateDir(env, name);
-      const paths = sections.flatMap((section) => readDirOrEmpty(join(folder, section)).map((file) => join(section, file)));
+      const paths = sections.flatMap((section) =>
+        readDirOrEmpty(join(folder, section)).map((file) => join(section, file)),
+      );
       const files = new Set(paths.filter((file) => file.endsWith('.json')));
       readNewEntries(folder, files);
       markEndedEntries(files);

@@ -39,7 +39,9 @@ export function addMemberAvailability<P extends ProbedMember<unknown>>(
   const byContainer = new Map(snapshot.containers.map((row) => [row.name, row]));
   return members.map((member) => {
     const containerInfo = byContainer.get(member.container) ?? null;
-    const presence = classifyAvailability(member.reading, containerInfo);
+    const presence = awaitsAddress(member.reading, containerInfo, snapshot.at)
+      ? 'starting'
+      : classifyAvailability(member.reading, containerInfo);
     const isTrusted = presence === 'current' || presence === 'late';
     const status = (isTrusted ? member.reading.value : null) as MemberWithAvailability<P>['status'];
     const silentMs = readingAgeMs(member.reading, snapshot.at);
@@ -47,6 +49,18 @@ export function addMemberAvailability<P extends ProbedMember<unknown>>(
     return { ...member, containerInfo, presence, status, silentMs, fixIfMissing };
   });
 }
+
+/** A stopped container has no address, and the discovery that follows its start may take this long to find the new one. */
+const rediscoveryMs = 5_000;
+
+/** Whether a member that has answered before has no way in only because its container has just started again. */
+const awaitsAddress = ({ problem, at }: Reading<unknown>, container: Container | null, now: number): boolean =>
+  problem?.code === 'unreachable.no-endpoint' &&
+  at !== null &&
+  container?.state === 'running' &&
+  container.startedAt !== null &&
+  at < container.startedAt &&
+  now - container.startedAt < rediscoveryMs;
 
 /** Returns the fix for a missing container. The general fixes, to read its log and start it, would not work. */
 export function adviseIfMissing(container: Container | null, snapshot: Snapshot): string | undefined {

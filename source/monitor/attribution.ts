@@ -66,7 +66,10 @@ export function createMonitorEventAttributor({
       // An event marked `cause` may start an incident. Attribute it to the action that was running on its subject.
       initiator ??= event.mark === 'cause' ? runningActionOn(log(), event.subject, at) : null;
       // An action did not ask for a crash that happens while it runs.
-      const isCrash = event.source === 'docker' && crashCodes.includes(event.code) && !shutdowns.wasSignalled(engineEvent.containerId);
+      const isCrash =
+        event.source === 'docker' &&
+        crashCodes.includes(event.code) &&
+        !shutdowns.wasSignalled(engineEvent.containerId);
       return { ...event, at, by: isCrash && initiatorOf(initiator) === 'action' ? null : initiator };
     },
     /** Adds the initiator to an event such as a requested failover, because the system does not report who asked for it. */

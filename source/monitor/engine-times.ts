@@ -46,13 +46,18 @@ export function createShutdownTracker(onStopRequest: (container: string) => void
     for (const id of killed) if (!signalledAt.has(id)) killed.delete(id);
   }
 
-  function recordEvent({ containerId, name, type, at, signal }: ContainerEvent): void {
+  function recordEvent(event: ContainerEvent): void {
+    const { containerId, type, at } = event;
     if (type === 'started') signalledAt.delete(containerId);
     if (type === 'started' || type === 'removed') exitedAt.delete(containerId);
     // A removed container keeps its row until the next discovery, so its signal is forgotten only later.
     if (type === 'removed') forgetOldSignals(at);
     if (type === 'exited') exitedAt.set(containerId, at);
-    if (type !== 'signalled' || (signal !== undefined && !terminatingSignals.has(signal))) return;
+    if (type === 'signalled') recordSignal(event);
+  }
+
+  function recordSignal({ containerId, name, at, signal }: ContainerEvent): void {
+    if (signal !== undefined && !terminatingSignals.has(signal)) return;
 
     // The SIGKILL that follows an ignored SIGTERM belongs to the same shutdown.
     const firstSignalAt = signalledAt.get(containerId);

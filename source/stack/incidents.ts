@@ -225,7 +225,8 @@ function precedingEvents(incidents: Incidents, event: StackEvent, component: Sta
     // A cause counts throughout `causeWindowMs`, but any other problem only if it happened shortly before the event.
     // So does an outage that was logged calmly during a requested change, and has outlasted it.
     const isExcusedOutage = earlier.level === 'info' && signal.acceptsWrites === false;
-    const isSymptom = signal.cause || isExcusedOutage || (signal.isProblem && event.at - earlier.at <= incidentLookbackMs);
+    const isSymptom =
+      signal.cause || isExcusedOutage || (signal.isProblem && event.at - earlier.at <= incidentLookbackMs);
     if (isSymptom) countToFirstSymptom = newestFirst.length;
   }
   return newestFirst.slice(0, countToFirstSymptom).reverse();

@@ -101,7 +101,8 @@ export class StartAndStopTracker {
   #followChange(previous: Report | null, report: Report, at: number): void {
     const before = new Map(previous?.containers.map((row) => [row.name, row]));
     const affected = report.containers.filter(
-      ({ id, name, state }) => before.get(name)?.state !== state || (state === 'running' && this.#stops.wasSignalled(id)),
+      ({ id, name, state }) =>
+        before.get(name)?.state !== state || (state === 'running' && this.#stops.wasSignalled(id)),
     );
     // Asking reads the journal, which a quiet project can do without.
     if (affected.length + this.#changing.size === 0) return;
@@ -117,7 +118,8 @@ export class StartAndStopTracker {
       this.#changing.add('containers');
       // A cluster's failover stays a planned incident, which measures its downtime and its lost writes.
       const servers = report.containers.filter(({ role }) => role === component);
-      if (component !== 'containers' && servers.length <= clustersIn(report, component).length) this.#changing.add(component);
+      if (component !== 'containers' && servers.length <= clustersIn(report, component).length)
+        this.#changing.add(component);
 
       const hasCrashed = row.state === 'exited' && !this.#isRequestedExit(exitEventCode(row.exitCode), row.id);
       if (hasCrashed || row.state === 'restarting') this.#crashed.add(component);
@@ -133,7 +135,8 @@ export class StartAndStopTracker {
   /** Lowers the event of a container to `info` if a requested change has stopped, paused or removed it. */
   lowerIfRequested<Event extends ChangeEvent>(event: Event, containerId: string, at: number): Event {
     const { code } = event;
-    const isStep = code === 'container.paused' || code === 'container.missing' || this.#isRequestedExit(code, containerId);
+    const isStep =
+      code === 'container.paused' || code === 'container.missing' || this.#isRequestedExit(code, containerId);
     return isStep && this.#isChangeRunning(at) ? { ...event, level: 'info' } : event;
   }
 

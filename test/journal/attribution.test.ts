@@ -4,7 +4,8 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { currentProcessIdentity } from '../../source/base/process/identity.ts';
-import { createEventAttributor } from '../../source/journal/attribution.ts';
+import { announceChange } from '../../source/journal/announce.ts';
+import { createEventAttributor, isChangeRunning } from '../../source/journal/attribution.ts';
 import { createFaultTracker } from '../../source/journal/fault-log.ts';
 import { openJournal } from '../../source/journal/journal.ts';
 import type { ContainerEventType } from '../../source/platform/container.ts';
@@ -116,4 +117,17 @@ test('an invalid or unreadable journal attributes nothing', async () => {
   expect(newAttributor()(container('exited'), 1_500)).toBeNull();
   rmSync(folder, { recursive: true });
   expect(newAttributor()(container('exited'), 1_500)).toBeNull();
+});
+
+test('an announced change runs until shortly after its end, or until a drill follows', async () => {
+  const engine = 'unix:///var/run/docker.sock';
+  const tracker = createFaultTracker(env, () => 'shop');
+  const end = await announceChange({ env, project: 'shop', engine, what: 'removal of shop' });
+  expect(createEventAttributor(tracker)(container('exited'), Date.now())).toBe('action removal of shop');
+  expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);
+
+  await end();
+  expect([0, 60_000].map((laterMs) => isChangeRunning(tracker, Date.now() + laterMs))).toEqual([true, false]);
+  await write({ createdAt: Date.now() + 1 });
+  expect(isChangeRunning(tracker, Date.now())).toBe(false);
 });

@@ -93,7 +93,9 @@ function startEvents(entry: JournalEntry, systemOf: (member: string) => SystemNa
   const common = { at: entry.createdAt, source: 'paws-top', subject: null } as const;
   const cause = { ...common, by: describeInitiator(entry), mark: 'cause', level: 'warning' } as const;
   if (isActionEntry(entry))
-    return isFromThisProcess(entry) ? [] : [{ ...cause, system: null, level: 'info', code: 'action.started', text: what }];
+    return isFromThisProcess(entry)
+      ? []
+      : [{ ...cause, system: null, level: 'info', code: 'action.started', text: what }];
   // A drill first journals the removal of its test writes, so that entry marks its start.
   if (isLedgerCleanupEntry(entry)) {
     const text = `drill ${sanitizeLine(entry.drill)} started`;
