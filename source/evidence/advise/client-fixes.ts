@@ -58,6 +58,11 @@ export function explainExit(client: string, error: ErrorRow, context: ClientCont
   const fix = findFix(error, context);
   if (fix !== null) return { ...explanation, fix: `${fix}\nThen start ${client} and the services that wait for it.` };
 
+  // The user may have repaired the login since, which does not start the client.
+  const links = error.kind === 'login' ? listLinks(error, context) : [];
+  if (links.length > 0 && links.every(({ problem, member }) => problem === null && member !== null))
+    return { ...explanation, fix: `If you have corrected its login since it exited, start ${client} again.` };
+
   // The error is over only because the server has become ready since.
   const wasEarly = ['refused', 'unavailable'].includes(error.kind) && !error.isOngoing && error.member !== null;
   if (!wasEarly) return explanation;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { readClientSettings } from '../../../source/config/clients/variables.ts';
+import { explainExit } from '../../../source/evidence/advise/client-fixes.ts';
 import { hasJustCrashedWith } from '../../../source/evidence/classify/collector.ts';
 import type { ErrorGroup } from '../../../source/evidence/classify/error-list.ts';
 import { judgeClients } from '../../../source/evidence/judge/clients.ts';
@@ -33,6 +34,19 @@ test("a pooler's recent failure to log in explains its entry point", () => {
     { code: 'pgbouncer.entry-point-failed', member: 'pool' },
   ]);
   expect(judgeClients([{ ...error, lastAt: snapshot.at - 120_000 }], context).explanations).toBeUndefined();
+});
+
+test('a client that exited with a rejected password is to be started once its link has no problem', () => {
+  const text = 'password authentication failed for user "shop"';
+  const error = toError({ kind: 'login', protocol: 'postgres', text });
+  function advise(problem: Link['problem']): string | undefined {
+    const links = [{ client: 'web', system: 'postgres', member: 'db', state: 'failing', problem }];
+    const evidence = { reasons: [], links } as unknown as Evidence;
+    const context = { snapshot, report: assessSnapshot(snapshot), evidence, findInitError: () => null };
+    return explainExit('web', error, context).fix;
+  }
+  expect(advise(null)).toContain('start web again');
+  expect(advise({ step: 'login', text: '', fix: '' })).toBeUndefined();
 });
 
 test("a shared login's rejected password is one link's failure only while another client works", () => {
