@@ -7,6 +7,7 @@ export const postgresCodes = {
     levels: ['down'],
     meaning: 'The leader has `default_transaction_read_only` on.',
     fix: 'Turn `default_transaction_read_only` off.',
+    traits: ['lasting'],
   },
   'postgres.writes-unacknowledged': {
     also: ['patroni.writes-unacknowledged'],

@@ -101,16 +101,19 @@ export const redisCodes = {
     levels: ['degraded', 'down'],
     meaning: 'The master reached `maxmemory` with the policy `noeviction` and rejects writes.',
     fix: 'Raise `maxmemory`.',
+    traits: ['lasting'],
   },
   'redis.disk-error': {
     levels: ['degraded', 'down'],
     meaning: 'The master cannot write its append-only file and rejects writes.',
     fix: 'Free up disk space.',
+    traits: ['lasting'],
   },
   'redis.snapshot-failed': {
     levels: ['degraded', 'down'],
     meaning: 'The last snapshot failed and `stop-writes-on-bgsave-error` is on.',
     fix: 'Make the data directory writable, free up space, and run `BGSAVE`.',
+    traits: ['lasting'],
   },
   'redis.too-few-replicas': {
     levels: ['degraded', 'down'],

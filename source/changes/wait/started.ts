@@ -1,6 +1,8 @@
 /** Waits for what Compose has started. */
 import { formatList } from '../../base/format.ts';
-import { problemsOf } from '../../model/finding.ts';
+import { type Finding, hasTrait, problemsOf } from '../../model/finding.ts';
+import type { StackState } from '../../model/view.ts';
+import { findContainer } from '../../stack/causes/place.ts';
 import {
   createAnswerGoal,
   createQuorumGoal,
@@ -81,7 +83,11 @@ export async function waitForRequested(
 async function assertNoLastingCause(session: Session, change: PreparedChange): Promise<void> {
   if (!startsWholeCluster(change) || listStartedMembers(change).length > 0) return;
   const state = await pollMembers(session, { inspects: true });
-  const causes = state === null ? [] : toDiagnosis(problemsOf(state.report.verdict), state).lastingCauses;
+  if (state !== null) failOnLasting(problemsOf(state.report.verdict), state);
+}
+
+function failOnLasting(problems: readonly Finding[], state: StackState): void {
+  const causes = toDiagnosis(problems, state).lastingCauses;
   if (causes.length > 0)
     throw new OutputError('precondition.lasting-cause', lastingSummary, causes.flatMap(describeCause));
 }
@@ -118,4 +124,14 @@ async function waitForMembers(
   await context.dependencies.refresh();
   const goals = [createAnswerGoal(started), ...listQuorumSystems(change).map(createQuorumGoal)];
   for (const goal of goals) await waitUntilReady(logging, goal, { since });
+
+  // A server may lack its peers, so an answer is enough, unless it says that the server rejects writes for good.
+  const state = context.dependencies.stackState();
+  if (state === null) return;
+  const isOfStarted = (problem: Finding): boolean =>
+    started.some(({ service }) => service === findContainer(problem, state.snapshot)?.service);
+  const refusals = problemsOf(state.report.verdict).filter(
+    (problem) => problem.level === 'down' && hasTrait(problem, 'lasting') && isOfStarted(problem),
+  );
+  failOnLasting(refusals, state);
 }

@@ -52,6 +52,17 @@ test("up fails with the verdict's diagnosis, unless it is accepted or its fix is
   expect((await project.status()).containers).toMatchObject([{ serviceState: 'serving' }]);
 });
 
+test('up fails while a single server rejects writes, also if it runs already', async () => {
+  const command = 'redis-server --maxmemory 100kb';
+  const project = create({ cache: { image: await resolveImage('redis:7.4'), command, volumes: ['data:/data'] } });
+  const refusal = { code: 1, stderr: expect.stringMatching(/memory is full.*Raise maxmemory/s) };
+  expect(await project.paws('up .')).toMatchObject(refusal);
+  expect(await project.paws('up .')).toMatchObject(refusal);
+
+  project.edit('compose.yaml', '100kb', '100mb');
+  expect(await project.paws('up . --yes')).toMatchObject({ code: 0 });
+});
+
 test('a restart waits for the port, and fails if clients cannot reach it', async () => {
   const code = `console.log('compiling');
     setTimeout(() => { if (require('fs').existsSync('/tmp/local')) { ${listen('localhost')} } else { ${listen('::')} } }, 4000)`;
