@@ -79,5 +79,8 @@ test('the engine passes a linked file to a scan, which may stop early', async ()
   const stopEarly = async (chunks: AsyncIterable<Buffer>) => {
     for await (const _ of chunks) return;
   };
-  expect(await files?.readEntry(id, '/usr/bin/redis-server', stopEarly)).toMatchObject({ kind: 'file', isWhole: false });
+  expect(await files?.readEntry(id, '/usr/bin/redis-server', stopEarly)).toMatchObject({
+    kind: 'file',
+    isWhole: false,
+  });
 });
