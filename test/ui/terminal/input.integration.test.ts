@@ -118,7 +118,7 @@ test('a paste is text in a prompt and nothing elsewhere, also directly after Esc
 test('mouse reports that are still in flight on exit do not reach the shell', async () => {
   const terminal = await startReplay();
   // Simulate the inertial scrolling of a trackpad.
-  const step = mouseAt(terminal, /patroni2 +replica/, 65);
+  const step = mouseAt(terminal, /etcd2 +follower/, 65);
   const wheel = setInterval(() => {
     if (terminal.leftovers().includes('mouse reports')) terminal.press(step);
   }, 1);
