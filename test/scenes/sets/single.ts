@@ -22,9 +22,9 @@ export async function startProject(defer: Defer): Promise<Shell> {
   const { run } = shell;
   await run(`cp -R "$(npm root --global)/paws-top/compose/tutorial" ${project} && cd ${project}`);
   await run(`cp '${join(import.meta.dirname, 'single.yaml')}' compose.yaml && cp orders.fixed.js orders.js`);
-  await run(`cp '${join(import.meta.dirname, 'access-log.mjs')}' .`);
+  await run(`cp '${import.meta.dirname}'/*.mjs .`);
   await run(`echo 'project: ${project}' > .paws-top.yaml && npm install`);
-  defer(() => run('docker compose --profile jobs down --volumes --rmi local --timeout 0'));
+  defer(() => run('docker compose --profile jobs down --remove-orphans --volumes --rmi local --timeout 0'));
   await run('docker compose up --detach --build && paws-top status --wait && eval "$(paws-top env)"');
   await run(`psql -c "CREATE TABLE stock (id, count) AS SELECT 1, 5"`);
   return shell;
@@ -79,6 +79,32 @@ export const single = defineSet(startProject, {
         await watch(2);
       },
     }),
+
+  async request(shell) {
+    await shell.run(`cp '${join(import.meta.dirname, 'checkout.yaml')}' compose.override.yaml`);
+    try {
+      return await withServices(shell, 'shop stock', () =>
+        takePicture(shell, {
+          name: 'request',
+          project,
+          rows: 15,
+          description:
+            'After e and i, the log has only the failed request: shop asks stock to reserve 50 items, PostgreSQL rejects the update, and shop answers 502.',
+          async play({ press, waitFor }) {
+            await shell.run('paws-top status --wait');
+            await press('l', /Logs ── all/);
+            for (const count of [2, 1, 50, 3])
+              await fetch(`http://127.0.0.1:3221/checkout?count=${count}`, { method: 'POST' });
+            await waitFor(/count=3 201/);
+            await press('e', /paused/);
+            await press('i', /Logs ── request .* 6 entries \(/s);
+          },
+        }),
+      );
+    } finally {
+      await shell.run('rm compose.override.yaml');
+    }
+  },
 
   overview: (shell) =>
     withServices(shell, 'reports', () =>
