@@ -34,7 +34,7 @@ export function createTerminalEmulator(cols: number, rows: number) {
       terminal.onData(listener);
     },
     text,
-    inverseRow(): number {
+    inverseRow(fromColumn = 2): number {
       const { active } = terminal.buffer;
       const inverse = (row: number, column: number) =>
         (active
@@ -42,7 +42,7 @@ export function createTerminalEmulator(cols: number, rows: number) {
           ?.getCell(column)
           ?.isInverse() ?? 0) !== 0;
       return Array.from({ length: terminal.rows }, (_, row) => row).findIndex((row) =>
-        Array.from({ length: 12 }, (_, column) => column + 2).every((column) => inverse(row, column)),
+        Array.from({ length: 12 }, (_, column) => column + fromColumn).every((column) => inverse(row, column)),
       );
     },
     leftovers(): string[] {

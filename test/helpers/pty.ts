@@ -12,7 +12,7 @@ export type PtyTerminal = {
   /** The visible lines, without trailing blanks. */
   screen(): string;
   /** Returns the row that starts in inverse video, as a selection does, or -1. */
-  inverseRow(): number;
+  inverseRow(fromColumn?: number): number;
   /**
    * Resolves once the screen satisfies the condition, with the arrival time of the bytes that caused it (fractional
    * epoch ms). Rejects with the current screen if the program exits first, or after `timeoutMs`.

@@ -1,6 +1,6 @@
 /** Writes scenes into the README and the manual, between `<!-- scene NAME -->` and `<!-- /scene -->`. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 
 export const root = join(import.meta.dirname, '..', '..');
 export const manualFolder = join(root, 'source', 'manual');
@@ -16,7 +16,9 @@ export function writeScene(name: string, markdown: string): void {
   if (pages.length === 0) throw new Error(`no page has <!-- scene ${name} -->, followed by <!-- /scene -->`);
 
   for (const page of pages) {
-    const text = readFileSync(page, 'utf8').replace(block, (_, start, end) => `${start}${markdown}\n${end}`);
+    const pictures = relative(dirname(page), join(manualFolder, 'pictures'));
+    const linked = markdown.replaceAll('](pictures/', `](${pictures}/`);
+    const text = readFileSync(page, 'utf8').replace(block, (_, start, end) => `${start}${linked}\n${end}`);
     writeFileSync(page, text);
   }
 }

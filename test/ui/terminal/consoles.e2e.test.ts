@@ -42,11 +42,11 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
   const terminal = await startWithData();
   terminal.press('3');
   // Take the frame to compare with in `waitFor`, which never sees a partly drawn one.
-  const row = () => terminal.screen().split('\n')[terminal.inverseRow()] ?? '';
+  const row = () => terminal.screen().split('\n')[terminal.inverseRow(70)] ?? '';
   let before = '';
   await terminal.waitFor((screen) => {
     before = skeleton(screen);
-    return /● OK/.test(screen) && /^│ patroni1 /.test(row());
+    return /● OK/.test(screen) && /│ patroni1 /.test(row());
   }, 30_000);
   const expectScreenRestored = async () => {
     await terminal.waitFor((screen) => skeleton(screen) === before, 30_000);
