@@ -4,8 +4,6 @@ import type { StackView } from '../model/view.ts';
 const intervalsPerFullPoll = 5;
 /** Polling stays at full speed for this many normal poll intervals after the last event. */
 const quietIntervals = 15;
-/** A stack that is healthy from the start has no event whose consequences could follow, so it needs only this many. */
-const firstQuietIntervals = 3;
 
 /**
  * `partial` omits the systems' `slowProbes`, and the replicas that their primary reports on.
@@ -50,7 +48,6 @@ export function createIdlePolling(intervalMs: number, now: () => number) {
   let previousEvents: StackView['events'] | null = null;
   /** For how many intervals in a row the stack has been healthy, with no new event and no missing answer. */
   let quietCount = 0;
-  let requiredQuietCount = firstQuietIntervals;
   let intervalsSinceFullPoll = 0;
   const slowProbes = createSkippedPeriod(now);
   const otherProbes = createSkippedPeriod(now);
@@ -60,11 +57,9 @@ export function createIdlePolling(intervalMs: number, now: () => number) {
   function choosePoll(view: StackView | null, results: PollResults): PollKind | null {
     const isQuiet = results.haveAllAnswered() && view?.report.verdict.level === 'ok' && view.events === previousEvents;
     previousEvents = view?.events ?? null;
-    const hasProblem = view?.report.verdict.level === 'degraded' || view?.report.verdict.level === 'down';
-    if (hasProblem || (!isQuiet && quietCount >= requiredQuietCount)) requiredQuietCount = quietIntervals;
     quietCount = isQuiet ? quietCount + 1 : 0;
 
-    const maySkip = quietCount >= requiredQuietCount && conditions?.isAllowed() === true;
+    const maySkip = quietCount >= quietIntervals && conditions?.isAllowed() === true;
     isIdle = maySkip && conditions?.isUnattended() === true;
     if (!maySkip || intervalsSinceFullPoll >= intervalsPerFullPoll - 1) return 'full';
     // When idle mode begins or ends, poll once more to publish the new interval. Otherwise the history shows a gap.

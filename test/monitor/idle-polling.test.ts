@@ -47,27 +47,6 @@ test('an unattended, healthy stack is polled every 5 s, without stale readings o
   expect(view?.history.graph('ops:redis2', '10m').points.slice(-20)).not.toContain(null);
 });
 
-test.each([
-  { stack: 'is healthy from the start', hasFailed: false, expected: 2 },
-  { stack: 'has just recovered', hasFailed: true, expected: 10 },
-])('a stack that $stack has $expected polls of its slow probes in 10 s', async ({ hasFailed, expected }) => {
-  const world = { isBroken: hasFailed, polls: 0 };
-  const query = (name: string) => {
-    if (name === 'sentinel1') world.polls += 1;
-    return world.isBroken && name === 'redis2' ? Promise.reject(new StackError('refused', 'refused')) : answer(name);
-  };
-  const engine = fakeEngine([...names, ...sentinelNames].map((name) => details(name)));
-  monitor = watch(engine, query, { intervalMs: 1_000, mayPollFast: false });
-  monitor.slowDownWhen({ isAllowed: () => true, isUnattended: () => false });
-  monitor.start();
-  await vi.advanceTimersByTimeAsync(2_500);
-  world.isBroken = false;
-  await vi.advanceTimersByTimeAsync(4_000);
-  world.polls = 0;
-  await vi.advanceTimersByTimeAsync(10_000);
-  expect(world.polls).toBe(expected);
-});
-
 test('attention restores the normal interval at the next poll, and no reading becomes stale', async () => {
   const { world, pollsIn, seen } = await startIdle();
   expect(await pollsIn(3_000)).toBe(0);
