@@ -1,14 +1,14 @@
 /**
  * Kills the Patroni leader from the screen, beside a trace, and compares each reported downtime with that of an
  * independent client: `npm run bench -- leader-kill [--kills 20]`. Fails unless every kill passes the end-to-end test,
- * and differs by at most the test's tolerance, here without its allowance for the client's jitter.
+ * and is within the goal, which is stricter than that test's tolerance.
  */
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { execa } from 'execa';
 import { quantile } from './quantile.ts';
 
-const toleranceMs = 250;
+const goalMs = 100;
 const { values } = parseArgs({ options: { kills: { type: 'string', default: '20' } } });
 const print = (line: string) => process.stdout.write(`${line}\n`);
 
@@ -32,7 +32,7 @@ for (const [index, [, , , conditions]] of lines.entries())
   print(`${String(differencesMs[index]).padStart(6)} ms ${conditions}`);
 
 const sizesMs = differencesMs.map(Math.abs);
-const within = sizesMs.filter((ms) => ms <= toleranceMs).length;
+const within = sizesMs.filter((ms) => ms <= goalMs).length;
 print(`median ${quantile(differencesMs, 0.5)} ms, largest ${Math.max(0, ...sizesMs)} ms`);
-print(`within ${toleranceMs} ms: ${within} of ${values.kills}`);
+print(`within ${goalMs} ms: ${within} of ${values.kills}`);
 if (failed || within !== Number(values.kills)) process.exitCode = 1;
