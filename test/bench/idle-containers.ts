@@ -34,7 +34,7 @@ export async function addIdleContainers(count: number): Promise<() => Promise<vo
             'com.docker.compose.config-hash': 'idle',
             'com.docker.compose.oneoff': 'False',
           },
-          HostConfig: { NetworkMode: 'none', LogConfig: { Type: 'none', Config: {} } },
+          HostConfig: { NetworkMode: 'none' },
         });
         await container.start();
       },
