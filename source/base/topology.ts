@@ -100,6 +100,13 @@ export function classifyService({ sign, run, hasDependents, hasProfile }: KindEv
   return ranMs < usualJobMs ? 'job' : 'unknown';
 }
 
+const observerPattern =
+  /(?:postgres|pg|pgbouncer|redis)[_-]exporter|prometheus|grafana|fluent-?(?:d|bit)|filebeat|logspout/i;
+
+/** Whether it is a monitor or a log shipper, and so no part of the user's application. */
+export const isObserver = ({ image, service }: Pick<Container, 'image' | 'service'>): boolean =>
+  observerPattern.test(image + service);
+
 /** Returns the line of the project file that marks a service as a job, and changes nothing else. */
 export const formatJobMark = (service: string): string => `jobs: { ${service}: always }`;
 
@@ -160,8 +167,10 @@ export type Container = ServiceFacts & {
   readonly dependencies?: readonly string[];
   /** Set for an exited container whose Compose definition suggests that it is a job or a server. */
   readonly sign?: ServiceSign;
-  /** The user has stopped it through paws-top, and no running container has its address in a variable. */
+  /** The user has stopped it through paws-top. */
   readonly isStoppedByUser?: true;
+  /** Set for an exited container: the running ones of its project that have its address in a variable. */
+  readonly usedBy?: readonly string[];
   readonly notice?: ContainerNotice;
   /** Why its processes could not be listed, although only they can show which members it has. */
   readonly processListFailure?: string;
@@ -269,13 +278,12 @@ export type ConnectionRoute = 'published' | 'address' | 'ssh' | 'exec' | 'port-f
 export const isTunnel = (via: ConnectionRoute | null | undefined): boolean =>
   via === 'ssh' || via === 'exec' || via === 'port-forward';
 
-/** It is created on first use, because that would delay the first frame by 15 ms. */
-let collator: Intl.Collator | undefined;
+const toSortKey = (name: string): string => name.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(20, '0'));
 
-/** Compares names in natural order, so that etcd10 comes after etcd9. */
+/** Compares names in natural order, so that etcd10 comes after etcd9. Creating an Intl.Collator takes 18 ms. */
 export function compareByName(a: { readonly name: string }, b: { readonly name: string }): number {
-  collator ??= new Intl.Collator('en', { numeric: true });
-  return collator.compare(a.name, b.name);
+  const [first, second] = [toSortKey(a.name), toSortKey(b.name)];
+  return Number(first > second) - Number(first < second);
 }
 
 /** Default networks, which do not indicate that containers belong together. */

@@ -131,7 +131,7 @@ export class ClientWatch {
       ...this.#collector.listLimits(),
     ];
     const services = this.#services.observer.list();
-    const hasFailedRead = this.#collector.listUnchecked().length > 0 || this.#services.observer.hasFailedRead();
+    const hasFailedRead = this.#collector.hasFailedRead() || this.#services.observer.hasFailedRead();
     const evidence = {
       ...inspected,
       unchecked,

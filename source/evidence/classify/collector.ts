@@ -9,6 +9,7 @@
 import { StackError } from '../../base/errors.ts';
 import { formatList, sanitizeLine } from '../../base/format.ts';
 import { findMemberByAddress } from '../../base/members.ts';
+import { isObserver } from '../../base/topology.ts';
 import type { ErrorRow } from '../../model/errors.ts';
 import type { Snapshot } from '../../model/snapshot.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -49,10 +50,6 @@ const sameAttemptMs = 300;
 const stableMs = 10_000;
 /** The limit of `stableMs` for a client that starts slowly, because the verdict must clear within 30 s of a fix. */
 const maxStableMs = 25_000;
-
-/** Monitors probe servers that may not exist, and log shippers repeat the lines of others. */
-const observerPattern =
-  /(?:postgres|pg|pgbouncer|redis)[_-]exporter|prometheus|grafana|fluent-?(?:d|bit)|filebeat|logspout/i;
 
 export class ErrorCollector {
   /** The errors of failed requests, as set by `OutcomeWatch`. They never expire, as they show if those are repaired. */
@@ -198,6 +195,10 @@ export class ErrorCollector {
   listUnchecked(): readonly string[] {
     const failed = [...this.#logs.values()].filter(({ source }) => source.failure !== null);
     return failed.map(({ name, source }) => sanitizeLine(`the errors in the log of ${name}: ${source.failure}`));
+  }
+
+  hasFailedRead(): boolean {
+    return this.#logs.values().some(({ source }) => source.failure !== null && !source.isUnreadable);
   }
 
   /** Lists the errors that cannot be seen in full, although no read has failed. */
@@ -494,7 +495,8 @@ function listLogs(snapshot: Snapshot): readonly WantedLog[] {
     const isClient = role === null || role === 'backend' || hasOnlyAnswers;
     const server = servers.findLast((member) => member.container === container.name);
     if (server !== undefined) logs.unshift({ id, name: server.name, side: 'server' as const });
-    else if (isClient && !observerPattern.test(container.image + container.service))
+    // Monitors probe servers that may not exist, and log shippers repeat the lines of others.
+    else if (isClient && !isObserver(container))
       logs.push({ id, name: formatContainerLabel(container), side: 'client' as const, hasOnlyAnswers });
   }
   return logs;

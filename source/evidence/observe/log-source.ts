@@ -67,7 +67,8 @@ export class LogSource {
   #keptCharacters = 0;
   #isFollowing = false;
   /** A container keeps its logging driver, so one that cannot be read is not asked again. */
-  #isUnreadable = false;
+  /** Its logging driver keeps no log, so `failure` is for good. */
+  isUnreadable = false;
   /** The exit up to which the log has been read. NaN equals no value, so the first read always happens. */
   #readExitAt: number | null | undefined = Number.NaN;
 
@@ -124,7 +125,7 @@ export class LogSource {
     this.#isFollowing = true;
     this.#readExitAt = finishedAt;
     await firstRead;
-    while (isRunning() && !this.#isUnreadable) {
+    while (isRunning() && !this.isUnreadable) {
       if (this.failure !== null) await sleep(shortenToTick(retryMs), undefined, { ref: false });
       await this.#attempt((tail, signal) => (this.failure === null ? tail.follow(signal) : tail.read(signal)));
     }
@@ -136,7 +137,7 @@ export class LogSource {
   }
 
   async #attempt(work: (tail: LogTail, signal: AbortSignal) => Promise<void>): Promise<void> {
-    if (this.#isUnreadable) return;
+    if (this.isUnreadable) return;
     try {
       this.#tail ??= await this.#openTail();
       if (!this.#stop.signal.aborted) await work(this.#tail, this.#stop.signal);
@@ -145,7 +146,7 @@ export class LogSource {
       reportIfBug('read a log', error);
       const { code, message } = toProblem(error);
       this.failure = message;
-      this.#isUnreadable = code === 'rejected.logs-unreadable';
+      this.isUnreadable = code === 'rejected.logs-unreadable';
     }
   }
 

@@ -116,10 +116,12 @@ export class ServiceObserver {
       });
   }
 
-  /** Whether a read has failed. The ports of a container that publishes none and cannot show them are no such case. */
+  /** Whether a read has failed. A log that is not kept is no such case, nor are unpublished ports that cannot be shown. */
   hasFailedRead(): boolean {
     return [...this.#entries.values()].some(({ service, run }) =>
-      [...run.failures.values()].some(({ kind }) => kind !== 'precondition' || service.container.ports !== undefined),
+      [...run.failures.values()].some(({ kind, code }) =>
+        kind === 'precondition' ? service.container.ports !== undefined : code !== 'rejected.logs-unreadable',
+      ),
     );
   }
 

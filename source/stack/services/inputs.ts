@@ -40,7 +40,8 @@ export function listServiceInputs(snapshot: Snapshot): readonly PolledService[] 
 
   return containers.map((container) => {
     const observed = observations.get(container.id);
-    const dependents = dependentsByService.get(container.service);
+    const declared = dependentsByService.get(container.service);
+    const dependents = container.usedBy ? [...new Set([...(declared ?? []), ...container.usedBy])] : declared;
     const isMember = answers.has(container.name);
     return {
       container,

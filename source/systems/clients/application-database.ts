@@ -1,4 +1,5 @@
 import { findMemberByAddress } from '../../base/members.ts';
+import { isObserver } from '../../base/topology.ts';
 import type { ClientSettings } from '../../config/clients/settings.ts';
 import { readClientSettings } from '../../config/clients/variables.ts';
 import type { Credentials, MemberAccess } from '../../model/access.ts';
@@ -60,7 +61,7 @@ export function findApplicationDatabase(
 
 /** An application often has further addresses, such as TEST_DATABASE_URL. */
 function listMainLinks(servers: readonly MemberAccess[], stack: ConnectionStringInput): readonly ApplicationLink[] {
-  const links = listLinksToServers(servers, stack);
+  const links = listLinksToServers(servers, stack).filter(({ application }) => !isObserver(application.container));
   const main = links.filter(({ variable }) => variable === 'DATABASE_URL' || variable === 'REDIS_URL');
   return main.length > 0 ? main : links;
 }

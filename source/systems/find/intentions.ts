@@ -1,4 +1,5 @@
-/** Adds to the containers what the user has said about them: that one is a job, or is meant to be stopped. */
+/** Adds to the containers what the user has said about them: that one is a job, is meant to be stopped, or is in use. */
+import { displayName } from '../../base/replicas.ts';
 import type { Container } from '../../base/topology.ts';
 import type { ProjectFile } from '../../config/project-file.ts';
 import type { ContainerDetails } from '../../platform/container.ts';
@@ -13,10 +14,14 @@ export function withIntentions(
     const name = container.service ?? container.name;
     const details = container.state === 'exited' ? all.find((other) => other.container.id === container.id) : undefined;
     const isStoppedByUser = details !== undefined && findStopOrigin(details) === 'user';
+    const users = all.filter(
+      (other) => details !== undefined && other.container.project === container.project && usesHost(other, name),
+    );
     return {
       ...container,
       ...(Object.hasOwn(projectFile?.jobs ?? {}, name) && { isJob: true }),
-      ...(isStoppedByUser && !all.some((other) => usesHost(other, name)) && { isStoppedByUser }),
+      ...(isStoppedByUser && { isStoppedByUser }),
+      ...(users.length > 0 && { usedBy: users.map((user) => displayName(user.container)) }),
     };
   });
 }
@@ -24,7 +29,8 @@ export function withIntentions(
 /** Whether a running container has this host in a variable. It then needs that service, even without `depends_on`. */
 function usesHost({ container, env }: ContainerDetails, host: string): boolean {
   const name = RegExp.escape(host);
-  const address = new RegExp(`(?://|@)${name}(?:[:/]|$)|(?:^|[ ,=])${name}:\\d`);
+  // In `postgres://app:secret@db`, `app` is a user.
+  const address = new RegExp(`(?://|@)${name}(?::\\d+)?(?:[/?,; ]|$)|(?:^|[ ,=])${name}:\\d`);
   return (
     container.state === 'running' &&
     Object.entries(env).some(([key, value]) => address.test(value) || (value === host && /HOST(?:NAME)?$/i.test(key)))

@@ -482,3 +482,26 @@ if (runsLongScenarios()) {
     await screen.waitFor(/web +running .*→ db/, 12_000);
   });
 }
+
+if (runsLongScenarios()) {
+  test("a stopped service is a problem while another one's variable has its address", async () => {
+    const environment = { API_URL: 'http://api:3000', DATABASE_URL: 'postgres://mail:secret@example.test/shop' };
+    const project = create({ api: server, mail: server, web: { ...server, environment } });
+    await project.compose('up -d');
+    expect(await project.paws('stop mail --yes')).toMatchObject({ code: 0 });
+    expect((await project.status()).verdict.level).toBe('ok');
+    await project.paws('stop api --yes');
+    expect((await project.status()).verdict).toMatchObject({
+      level: 'degraded',
+      reasons: expect.arrayContaining([expect.objectContaining({ text: expect.stringMatching(/api.*web depends/) })]),
+    });
+  });
+
+  test('a service that keeps no log does not make the doctor incomplete', async () => {
+    const project = create({ web: { ...server, logging: { driver: 'none' } } });
+    await project.compose('up -d');
+    const { incomplete, unread } = await project.json('doctor');
+    expect(unread.join()).toContain('logging driver');
+    expect(incomplete).toBeUndefined();
+  });
+}

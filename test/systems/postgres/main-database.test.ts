@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MemberAccess } from '../../../source/model/access.ts';
+import { findApplicationLogin } from '../../../source/systems/clients/application-database.ts';
 import { findMainDatabase } from '../../../source/systems/postgres/main-database.ts';
 import { containerWith } from '../../platform/containers.ts';
 
@@ -52,4 +53,13 @@ test.each([
     { container: 'shop-reports-1', database: 'reports' },
   ];
   expect(findMainDatabase([server], { access: [server], containers, usedDatabases })).toBe(expected);
+});
+
+test("an exporter's login is not the application's", () => {
+  const findLogin = (service: string) => {
+    const env = { DATA_SOURCE_NAME: 'postgresql://monitor:secret@db/postgres' };
+    const client = containerWith({ container: { name: 'client', service, project: 'shop' }, env });
+    return findApplicationLogin([server], { access: [server], containers: [container('shop-db-1', {}), client] });
+  };
+  expect([findLogin('web')?.username, findLogin('postgres-exporter')]).toEqual(['monitor', null]);
 });

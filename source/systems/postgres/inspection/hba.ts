@@ -1,5 +1,5 @@
 /** Evaluates pg_hba.conf, PostgreSQL's access rules, for clients from whose address paws-top cannot connect. */
-import { BlockList, isIP } from 'node:net';
+import { BlockList, isIP, isIPv4 } from 'node:net';
 import { isLoopback } from '../../../base/members.ts';
 import type { PostgresReader } from '../reader.ts';
 
@@ -134,9 +134,10 @@ function countNetmaskBits(netmask: string, family: 'ipv4' | 'ipv6'): number {
 function matchAddress({ address: network, netmask }: HbaRule, address: string): Match {
   if (network === null || netmask === null) return network === 'all' ? true : 'maybe';
   if (isIP(address) === 0) return 'maybe';
-  if (isIP(network) !== isIP(address)) return false;
+  // The default rules name ::1, and the first test for an IPv6 address takes 14 ms.
+  if (isIPv4(network) !== isIPv4(address)) return false;
 
-  const family = isIP(network) === 4 ? 'ipv4' : 'ipv6';
+  const family = isIPv4(network) ? 'ipv4' : 'ipv6';
   const subnet = new BlockList();
   subnet.addSubnet(network, countNetmaskBits(netmask, family), family);
   return subnet.check(address, family);
