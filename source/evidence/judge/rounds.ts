@@ -54,19 +54,16 @@ function judgeError(log: ClassifiedLog, group: readonly ErrorEntry[], now: numbe
   if (last.lines.some(({ text }) => collectorAddress.test(text))) return null;
 
   const others = log.entries.listOthers().filter(({ at }) => at > firstAt);
-  const between = Map.groupBy(
-    others.filter(({ at }) => at <= lastAt),
-    ({ text }) => toLineTemplate(text),
-  );
+  const messages = Map.groupBy(others, ({ text }) => toLineTemplate(text));
   // The most frequent message stands for a round, or for a job. In a server's log, it would be about requests.
-  const counts = answers.length > 0 ? [] : [...between.values()].map(({ length }) => length);
+  const counts = answers.length > 0 ? [] : [...messages.values()].map(({ length }) => length);
   const rounds = Math.max(group.length, ...counts);
   if (group.length < minShare * rounds) return null;
 
   // Only the log can end the failure: it goes on without the error, or says something that it never said in between.
   const overdueAt = lastAt + 2 * usualPauseMs + 2_000;
-  const isNews = ({ at, text }: (typeof others)[number]): boolean => at > lastAt && !between.has(toLineTemplate(text));
-  if (others.some(({ at }) => at > overdueAt) || (now > overdueAt && others.some(isNews))) return null;
+  const hasNews = messages.values().some((same) => same.every(({ at }) => at > lastAt));
+  if (others.some(({ at }) => at > overdueAt) || (now > overdueAt && hasNews)) return null;
 
   const share = `in ${group.length} of its last ${rounds} rounds (${formatShare(group.length, rounds)})`;
   const rate = answers.length > 0 ? `${group.length} times at regular intervals` : share;

@@ -176,6 +176,14 @@ test("a worker's failure ends when its log goes on without it, and silence only 
     expect((await judge([...failed, ...after], { ...inRounds, ageMs: 60_000 })).level, after.join()).toBe('ok');
 });
 
+test("the jobs after a worker's last error count for its share", async () => {
+  const jobs = (count: number) => Array.from({ length: count }, (_, index) => `job ${index} done`).join('\n');
+  const failed = Array(3).fill(`${jobs(10)}\nERROR the provider timed out`);
+  const timing = { pauseMs: 20_000, ageMs: 0 };
+  expect((await judge(failed, timing)).level).toBe('degraded');
+  expect((await judge([...failed, jobs(100)], timing)).level).toBe('ok');
+});
+
 test('different errors, summaries, a missing collector, and errors that are answered with 4xx are no failure', async () => {
   const quiet = [
     ['ERROR no bucket', 'ERROR no key', 'ERROR no file', 'ERROR no luck'],

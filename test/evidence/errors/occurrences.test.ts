@@ -231,7 +231,7 @@ test.for([
   [
     'ERROR:  null value violates not-null constraint',
     'DETAIL:  Failing row contains (Marked9).',
-    'STATEMENT:  insert into users (password) values ($1)',
+    'STATEMENT:  update users set name = $1',
   ],
   ['ERROR:  syntax error at or near "\'Marked9\'"', "STATEMENT:  alter role ann password to 'Marked9'"],
 ])('the values are masked on the terminal too, if one of them may be a secret: %s', (log) => {
