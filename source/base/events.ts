@@ -31,6 +31,8 @@ export type StackEvent = {
   readonly ends?: string;
   /** The verdict left ok only because something is starting or stopping, so the event opens no incident. */
   readonly isExpected?: true;
+  /** The container has exited with an error's code only because it was told to stop. */
+  readonly isRequested?: true;
   /** On the event of a stopped project: when its first container was asked to stop, epoch ms. */
   readonly stoppingSince?: number;
   /** For a failure that was already over when reported: its end in epoch ms, and whether writes failed until then. */

@@ -34,6 +34,8 @@ export type ServiceExit = {
   /** The exit code. Like `wasRequested`, it is null if the engine has forgotten the exit. */
   readonly code: number | null;
   readonly wasRequested: boolean | null;
+  /** It was asked to stop, and not just killed. It may then exit with any code, or outlast its grace period. */
+  readonly wasStopped?: true;
   /** The length of the run that it ended; null if that is unknown. */
   readonly ranMs: number | null;
   readonly isOutOfMemory: boolean;

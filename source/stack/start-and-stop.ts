@@ -91,7 +91,11 @@ export class StartAndStopTracker {
     const isNewStart = previous?.project === undefined && report.project?.state === 'starting';
     // The user has started a service that had no container. An empty ID is that of a placeholder for a missing one.
     const hasNewServer = changed.some((row) => isServer(row) && row.id !== '' && before.get(row.name)?.isNotStarted);
-    const hasLoss = changed.some((row) => hasFailed(row) || (isServer(row) && row.state === 'exited'));
+    const hasGivenUp = (row: ContainerRow): boolean =>
+      row.serviceState !== 'finished' && !this.#stops.wasSignalled(row.id);
+    const hasLoss = changed.some(
+      (row) => hasFailed(row) || (row.state === 'exited' && (isServer(row) || hasGivenUp(row))),
+    );
     if (isStopped(report) || isNewStart) this.#isComingUp = true;
     else if (hasLoss || report.verdict.level === 'ok' || this.#hasStalled(at)) this.#isComingUp = false;
     else if (hasNewServer) this.#isComingUp = true;
@@ -132,12 +136,16 @@ export class StartAndStopTracker {
     return this.#stops.wasSignalled(id) && !this.#stops.wasKilled(id);
   }
 
-  /** Lowers the event of a container to `info` if a requested change has stopped, paused or removed it. */
+  /**
+   * Lowers the event of a container to `info` if a requested change has stopped, paused or removed it. A stop by another
+   * tool keeps its level, and is only marked.
+   */
   lowerIfRequested<Event extends ChangeEvent>(event: Event, containerId: string, at: number): Event {
     const { code } = event;
-    const isStep =
-      code === 'container.paused' || code === 'container.missing' || this.#isRequestedExit(code, containerId);
-    return isStep && this.#isChangeRunning(at) ? { ...event, level: 'info' } : event;
+    const isRequested = this.#isRequestedExit(code, containerId);
+    const isStep = isRequested || code === 'container.paused' || code === 'container.missing';
+    if (isStep && this.#isChangeRunning(at)) return { ...event, level: 'info' };
+    return isRequested && event.level !== 'info' ? { ...event, isRequested } : event;
   }
 
   #hasStalled(at: number): boolean {

@@ -53,7 +53,7 @@ function watch() {
   wait(0);
   const incidents = () => log.incidents.map(({ system, to }) => `${system} ${to === null ? 'open' : 'closed'}`);
   const alarms = () => log.events.filter(({ level }) => level === 'bad' || level === 'warning').map(({ text }) => text);
-  return { change, record, stop, wait, incidents, alarms, request };
+  return { change, record, stop, wait, incidents, alarms, request, tracker, log };
 }
 
 test('a project that stops and starts in stages leaves no incident', () => {
@@ -168,4 +168,24 @@ test("a requested stop of a cluster's member stays an incident", () => {
   request.isRunning = true;
   stop(/etcd1/);
   expect(incidents()).toEqual(['etcd open']);
+});
+
+test('an application that gives up with 0 ends a start', () => {
+  const { change, stop, tracker } = watch();
+  stop(/./);
+  change(/./, starting);
+  expect(tracker.isComingUp).toBe(true);
+  change(/backend/, { ...exited(0), sign: 'published' });
+  expect(tracker.isComingUp).toBe(false);
+});
+
+test.for([
+  [15, true],
+  [9, undefined],
+] as const)('an exit with 137 after the signal %i from another tool keeps its level', ([signal, isRequested]) => {
+  const { change, record, log } = watch();
+  record(/backend/, 'signalled', signal);
+  change(/backend/, exited(137));
+  const event = log.events.find(({ code }) => code === 'container.killed');
+  expect([event?.level, event?.isRequested]).toEqual(['bad', isRequested]);
 });

@@ -7,6 +7,7 @@ import { toLineTemplate } from '../classify/log-entries.ts';
 
 /** SIGHUP, SIGUSR1 and SIGUSR2 ask a server to reload. */
 const reloadSignals: readonly (number | undefined)[] = [1, 10, 12];
+const sigkill = 9;
 const stopPattern = /\bSIG(?:TERM|QUIT|WINCH)\b|(?:received|caught|handling) (?:signal|shutdown)/i;
 const endlessCommand =
   /\bsleep (?:inf|\d{4}|\d+[hd])|\btail -[fF] \/dev\/null|\bwhile (?:sleep |(?:true|:); do sleep \d+; ?done)/;
@@ -44,7 +45,7 @@ export function listExits(
       ? Math.max(0, container.finishedAt - lastStartAt)
       : (last.ranMs ?? measureLoopMs(details, lines));
   const code = container.exitCode ?? last.code;
-  return [...exits.slice(-1), { ...last, code, ranMs, wasRequested: wasStopped || last.wasRequested }];
+  return [...exits.slice(-1), { ...last, code, ranMs, ...(wasStopped && { wasRequested: true, wasStopped }) }];
 }
 
 /**
@@ -61,9 +62,11 @@ function measureLoopMs({ lastExitAt = 0 }: ContainerDetails, lines: readonly Tim
 
 function toExit(run: readonly ContainerEvent[], { at, exitCode }: ContainerEvent): ServiceExit {
   const start = run.find(({ type }) => type === 'started');
+  const request = run.find(({ type, signal }) => type === 'signalled' && !reloadSignals.includes(signal));
   return {
     code: exitCode ?? null,
-    wasRequested: run.some(({ type, signal }) => type === 'signalled' && !reloadSignals.includes(signal)),
+    wasRequested: request !== undefined,
+    ...(request !== undefined && request.signal !== sigkill && { wasStopped: true }),
     ranMs: start === undefined ? null : Math.round(at - start.at),
     isOutOfMemory: run.some(({ type }) => type === 'out-of-memory'),
   };

@@ -202,8 +202,8 @@ export class ServiceRun {
     const last = exits.at(-1);
     if (last === undefined || details.container.state !== 'exited') return exits;
 
-    if (findStopOrigin(details) !== null) return exits.with(-1, { ...last, wasRequested: true });
-    if (last.wasRequested) await saveStop(details, 'other');
+    if (findStopOrigin(details) !== null) return exits.with(-1, { ...last, wasRequested: true, wasStopped: true });
+    if (last.wasStopped || (last.wasRequested && last.code === 0)) await saveStop(details, 'other');
     return exits;
   }
 

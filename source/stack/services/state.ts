@@ -80,10 +80,11 @@ function findWatchWork({ container, watch, at }: ServiceInput): 'replaced' | 're
   return isRestarting || isStartingWithoutCrash ? 'restarted' : null;
 }
 
-function classifyNotRunning({ container, isProjectStopped }: ServiceInput): ServiceState {
+function classifyNotRunning({ container, observed, isProjectStopped }: ServiceInput): ServiceState {
   const { state, exitCode, waitsFor } = container;
   if (state === 'created') return waitsFor === undefined ? 'stopped' : 'starting';
-  const wasStopped = state === 'exited' && (exitCode === 0 || stopExitCodes.includes(exitCode));
+  const wasAsked = container.isStoppedByUser || observed?.exits.at(-1)?.wasStopped;
+  const wasStopped = state === 'exited' && (wasAsked || exitCode === 0 || stopExitCodes.includes(exitCode));
   return wasStopped || isProjectStopped ? 'stopped' : 'failing';
 }
 

@@ -1,10 +1,4 @@
-import {
-  type EventCode,
-  eventAttributionSuffix,
-  initiatorOf,
-  type StackEvent,
-  sortEventsByTime,
-} from '../../base/events.ts';
+import { type EventCode, eventAttributionSuffix, type StackEvent, sortEventsByTime } from '../../base/events.ts';
 import { formatPreciseDuration, formatTimeOfDay, plural } from '../../base/format.ts';
 import type { Incident } from '../../model/incident.ts';
 import type { StackView } from '../../model/view.ts';
@@ -61,34 +55,26 @@ function rewordVerdict(event: StackEvent): StackEvent {
 }
 
 const changesCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
-const listStackChanges = (events: readonly StackEvent[]): readonly StackEvent[] =>
+export const listStackChanges = (events: readonly StackEvent[]): readonly StackEvent[] =>
   changesCache.getOrInsertComputed(events, () =>
     listShownEvents(events)
       .filter((event) => !isBookkeeping(event))
       .map(rewordVerdict),
   );
 
+const exitCodes = /^container\.(stopped|killed|failed|missing)$/;
 const shownCache = new WeakMap<readonly StackEvent[], readonly StackEvent[]>();
 
 /** Returns the events in time order, as the screen words and marks them. What is stored and printed stays as it is. */
 export const listShownEvents = (events: readonly StackEvent[]): readonly StackEvent[] =>
   shownCache.getOrInsertComputed(events, () => {
     const projectStops = events.filter(({ code }) => code === 'monitor.project-stopped');
+    const isRequested = (event: StackEvent): boolean =>
+      event.isRequested || (exitCodes.test(event.code) && wasProjectStopping(projectStops, event.at));
     return sortEventsByTime(events).map((event) =>
-      rewordAction(isRequestedStop(event, projectStops) ? { ...event, level: 'info' } : event),
+      rewordAction(isRequested(event) ? { ...event, level: 'info' } : event),
     );
   });
-
-const exitCodes: readonly EventCode[] = ['container.killed', 'container.failed', 'container.missing'];
-
-/** A program that is told to stop may exit with any code, or outlast its grace period and be killed. */
-function isRequestedStop({ code, at, by }: StackEvent, projectStops: readonly StackEvent[]): boolean {
-  if (code === 'container.stopped') return true;
-  if (!exitCodes.includes(code)) return false;
-  // A crash during an action is attributed to the action too, so an error's exit stays a fault there.
-  if (initiatorOf(by) === 'action' && code !== 'container.failed') return true;
-  return wasProjectStopping(projectStops, at);
-}
 
 /** An action's events begin with its title, such as `restart web`. Its result says the same in better words. */
 function rewordAction(event: StackEvent): StackEvent {

@@ -386,3 +386,16 @@ test.for<[string, (second: number) => string, string]>([
 test('the verdict gives up on a start after 10 minutes, although its log shows progress', () => {
   expect(judgeLongStart(601, (at) => `Applying migration ${at}`)).toEqual({ state: 'failing', hasProgress: true });
 });
+
+test.for<[number[], string]>([
+  [[15, 9], 'stopped'],
+  [[9], 'failing'],
+  [[], 'failing'],
+])('after the signals %j, a service that has exited with 137 is %s', ([signals, state]) => {
+  const container = { ...createContainer('web', null), ...exited, exitCode: 137 };
+  const events = [...signals.map((signal) => ({ type: 'signalled', signal })), { type: 'exited', exitCode: 137 }].map(
+    (event) => ({ ...event, containerId: container.id, at: 0 }),
+  );
+  const exits = listExits({ container, argv: [], ports: [] } as never, events as never, []);
+  expect(judge({ container, observed: { exits } })).toMatchObject({ state, problems: ['containers.not-running'] });
+});
