@@ -82,10 +82,10 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
 
   /** Sorts the new lines into the buffer and passes them to the search. Returns whether the screen needs an update. */
   const settle = () => {
-    const newSlots = buffer.settle();
-    const heads = newSlots.map(buffer.head);
+    updateMutes();
+    const heads = buffer.settle().map(buffer.head);
     if (heads.length > 0) for (const consumer of [finder, focused, muted]) consumer.test(heads);
-    levels.noteNewLines(newSlots.length);
+    levels.noteNewLines(heads.length);
     const isNew = hasStatusChanged || buffer.version !== settledVersion;
     needsNotification = false;
     hasStatusChanged = false;
@@ -105,12 +105,12 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       now,
       after,
     });
-  const unsubscribers = [finder.subscribe(onStatusChange), follower.subscribe(onStatusChange)];
 
   const sieveOptions = { mask: follower.mask, after, onProgress: onStatusChange };
   const focused = createLogSieve(buffer, createSelectorTest, sieveOptions);
   const muted = createLogSieve(buffer, createMuteTest, sieveOptions);
-  muted.set(muteStore?.load() ?? null);
+  const unsubscribers = [finder.subscribe(onStatusChange), follower.subscribe(onStatusChange)];
+  const updateMutes = loadMutes(options, muted);
 
   return {
     buffer,
@@ -142,6 +142,17 @@ export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
       levels.stop();
     },
   };
+}
+
+/** Returns a function that loads them again for another project: the log can open before the first poll has named it. */
+function loadMutes({ project, muteStore }: LogPipelineOptions, muted: LogPipeline['muted']): () => void {
+  let loadedFor: string | null | undefined;
+  function load(): void {
+    if (loadedFor !== project()) muted.set(muteStore?.load() ?? null);
+    loadedFor = project();
+  }
+  load();
+  return load;
 }
 
 function createLevelScan(buffer: LogBuffer, after: LogPipelineOptions['after']) {

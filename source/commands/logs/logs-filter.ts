@@ -24,7 +24,7 @@ export type LogFilterOptions = {
  */
 export function createLogFilter({ level, test, exclude, context }: LogFilterOptions): LogEntryFilter {
   const minLevel = level === null ? 0 : logLevels.indexOf(level);
-  const findExcluded = exclude && createEntryMatcher(exclude);
+  const dropExcluded = exclude && createExcluder(exclude);
   const findMatches = test && createEntryMatcher(test);
   const addContext = createContextSelector(context);
 
@@ -32,12 +32,28 @@ export function createLogFilter({ level, test, exclude, context }: LogFilterOpti
     async select(entries) {
       let kept =
         level === null ? entries : entries.filter((entry) => logLevels.indexOf(entry.level ?? 'info') >= minLevel);
-      if (findExcluded !== null) {
-        const excluded = await findExcluded(kept);
-        kept = kept.filter((_, index) => !excluded[index]);
-      }
+      if (dropExcluded !== null) kept = await dropExcluded(kept);
       return findMatches === null ? kept : addContext(kept, await findMatches(kept));
     },
+  };
+}
+
+/** Drops the entries that match, and the further lines of the others that do. A fragment goes with its entry. */
+function createExcluder(test: RegexMatcher['test']) {
+  const hiddenStreams = new Set<string>();
+  return async (entries: readonly QueuedEntry[]): Promise<readonly QueuedEntry[]> => {
+    // For each entry, one text stands for the whole of it, and one for each further line.
+    const texts = entries.flatMap(({ lines, isFragment }) => {
+      const own = lines.map(decodeLogLine);
+      return isFragment ? own : own.with(0, own.join('\n'));
+    });
+    const results = (await test(texts)).values();
+    return entries.flatMap((entry) => {
+      const [first, ...rest] = entry.lines.filter(() => !results.next().value);
+      const stream = identifyStream(entry);
+      if (!entry.isFragment) hiddenStreams[first === entry.lines[0] ? 'delete' : 'add'](stream);
+      return first === undefined || hiddenStreams.has(stream) ? [] : [{ ...entry, lines: [first, ...rest] }];
+    });
   };
 }
 

@@ -32,7 +32,7 @@ export async function logsCommand(options: LogsCommandOptions): Promise<number> 
   const signal = AbortSignal.any([interrupted, output.closed]);
   const sources = createLogSourceRegistry();
   const matcher = flags.grep === undefined ? null : createRegexMatcher(flags.grep);
-  const excluder = flags.exclude === undefined ? null : createRegexMatcher(flags.exclude);
+  const excluder = flags.exclude === undefined ? null : createRegexMatcher(flags.exclude, true);
   const terminal = stdout.isTTY === true;
   const needsLevels = flags.level !== undefined || flags.json || color || terminal;
 

@@ -3,22 +3,28 @@ import { stripEscapeSequences } from '../ansi.ts';
 import { readLogEntry } from './entry.ts';
 import { formatField, joinSummary, summarizeEntry } from './summary.ts';
 
-/** Returns a test of whether the expression matches one of an entry's lines as logged, its row, a field or its body. */
-export function createEntrySearch(expression: RegExp): (lines: readonly string[]) => boolean {
+/**
+ * Returns a test of whether the expression matches one of an entry's lines as logged, its row, a field or its body. A
+ * search that `hides` entries ignores their further lines, or a library's frame would hide the error above it.
+ */
+export function createEntrySearch(expression: RegExp, hides = false): (lines: readonly string[]) => boolean {
   const matches = (text: string): boolean => expression.test(stripEscapeSequences(text));
   const mayShowMatch = createWordTest(expression);
   // The screen shows a level as a letter, so that an ordinary search must not find its name.
   const asksForLevel = expression.source.includes('level=');
+  // Some fields were never logged, such as the `role=master` of every line of a Redis master.
+  const asksForField = expression.source.includes('=');
 
   return (lines) => {
-    if (lines.some(matches)) return true;
+    if (hides ? matches(lines[0] ?? '') : lines.some(matches)) return true;
     if (!asksForLevel && !lines.some(mayShowMatch)) return false;
 
     const entry = readLogEntry(lines);
     return (
       matches(joinSummary(summarizeEntry(entry))) ||
-      entry.fields.some((field) => matches(formatField(field)) || matches(`${field.name}=${field.value}`)) ||
-      entry.body.some(matches) ||
+      (asksForField &&
+        entry.fields.some((field) => matches(formatField(field)) || matches(`${field.name}=${field.value}`))) ||
+      (!hides && entry.body.some(matches)) ||
       (asksForLevel && matches(`level=${entry.level}`))
     );
   };

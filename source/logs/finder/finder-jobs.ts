@@ -15,7 +15,7 @@ export type SearchControlArray = Int32Array<SharedArrayBuffer>;
 /** Result per line. `none`: not tested, e.g. because the text was moved meanwhile; `miss`: no match; `hit`: match. */
 export const lineMatchCodes = { none: 0, miss: 1, hit: 2 } as const;
 
-/** With `isNegated`, the entries that do not match are the hits. */
+/** With `isNegated`, the search hides entries, and those in the buffer that do not match are the hits. */
 export type RegexSpec = { readonly source: string; readonly flags: string; readonly isNegated?: boolean };
 
 export type MatchRanges = readonly (readonly [number, number])[];

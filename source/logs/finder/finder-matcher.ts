@@ -15,12 +15,13 @@ export type RegexMatcher = {
 /**
  * Creates a matcher for texts that are not in a log buffer. An all-lowercase pattern is case-insensitive, as in the UI
  * search. Throws StackError `usage` for an invalid pattern. `test` rejects with `timeout` if a line takes more than a
- * second of CPU time, with `rejected` if the expression cannot be run, and with `closed` after `close`.
+ * second of CPU time, with `rejected` if the expression cannot be run, and with `closed` after `close`. With
+ * `hides`, an entry matches if the screen's `!` would hide it.
  */
-export function createRegexMatcher(pattern: string): RegexMatcher {
+export function createRegexMatcher(pattern: string, hides = false): RegexMatcher {
   const expression = parseSearchPattern(pattern);
   if ('error' in expression) throw new StackError('usage.invalid-regex', expression.error);
-  const parsed: RegexSpec = expression;
+  const parsed: RegexSpec = { ...expression, isNegated: hides };
   const thread = createSearchThread({ keepsAlive: true });
   let previousCall: Promise<unknown> = Promise.resolve();
 

@@ -48,8 +48,9 @@ parentPort?.on('message', (job: SearchJob) => {
 function run({ generation, expression: { source, flags, isNegated = false }, work }: SearchJob): SearchJobResult {
   Atomics.store(control, searchControlIndex.line, 1);
   const isWanted = () => Atomics.load(control, searchControlIndex.generation) === generation;
-  const key = `${flags}/${source}`;
-  compiled = compiled?.key === key ? compiled : { key, search: createEntrySearch(new RegExp(source, flags)) };
+  const key = `${isNegated}/${flags}/${source}`;
+  compiled =
+    compiled?.key === key ? compiled : { key, search: createEntrySearch(new RegExp(source, flags), isNegated) };
 
   const { search } = compiled;
   if (work.kind === 'slots') return { kind: 'tested', count: testSlots(search, isNegated, work, isWanted) };

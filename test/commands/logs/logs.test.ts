@@ -497,10 +497,19 @@ test.for([
   [{ grep: '"user":42' }, `api | ${failedOrder}\n`],
   [{ grep: 'b\\.js' }, trace],
   [{ level: 'error', exclude: 'at total' }, trace],
+  [{ grep: 'boom', exclude: 'charge failed' }, ''],
+  [{ grep: 'boom', exclude: '/srv/' }, 'api | charge failed TypeError: boom\n'],
 ] as const)('%j selects whole entries, and a pipe gets their lines as they are', async ([flags, expected]) => {
   const { code, text } = run(engineWith(orders).connect, flags);
   expect(await code).toBe(0);
   expect(text.out).toBe(expected);
+});
+
+test('only FIELD=VALUE finds a field that was not logged as one', async () => {
+  const engine = engineWith({ cache: [[5, '1:M 23 Nov 2026 21:00:00.005 * Ready to accept connections']] });
+  const runs = ['master', 'role=master'].map((grep) => run(engine.connect, { grep }));
+  await Promise.all(runs.map(({ code }) => code));
+  expect(runs.map(({ text }) => text.out.includes('Ready'))).toEqual([false, true]);
 });
 
 test('a terminal gets the row of the screen, and the trace below it', async () => {
