@@ -7,6 +7,7 @@ import { systemNames } from '../../systems/by-system.ts';
 import { type PaneId, parseMemberRowKey } from '../../systems/contract/pane.ts';
 import type { RowTarget } from '../actions/action-types.ts';
 import { eventIdFromRowKey, type ScreenLayout, selectedRowKey, type UiState } from '../layers.ts';
+import { listShownServices } from '../logs/state-logs.ts';
 import { containerKeyOf } from '../overview/containers.ts';
 
 /** Returns the targets of a key press: the marked rows in marking order, or else the selected row. May be empty. */
@@ -26,7 +27,7 @@ export function selectedTarget(state: UiState, layout: ScreenLayout, view: Stack
 
   const top = state.layers.at(-1);
   if (top?.kind === 'log') {
-    const [service, ...others] = top.services ?? [];
+    const [service, ...others] = listShownServices(top) ?? [];
     return service === undefined || others.length > 0 ? null : findTargetByName(view, service);
   }
 

@@ -6,6 +6,7 @@ import { findQuoteIn } from '../../model/quotes.ts';
 import type { StackView } from '../../model/view.ts';
 import { membersIn } from '../../stack/clusters.ts';
 import { formatContainerLabel } from '../../stack/container-rules.ts';
+import { migrationAdvice } from '../../systems/advice/client-errors/known-error.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { containerRowOfTarget } from '../../systems/contract/actions/targets.ts';
 import type { ActionTarget } from '../../systems/contract/actions/types.ts';
@@ -59,7 +60,7 @@ const migrationCommandPattern = /^(?:(?:db|run)[:._-])?migrat(?:e|ions?)(?:[:._-
 /** Offers the team's command for a fix that asks for the migrations. Of several, only the failing service's is certain. */
 function findMigration(finding: Finding, model: MenuModel): FixOffer | null {
   const { view } = model;
-  if (view === null || !fixOf(finding).includes("Run the application's migrations")) return null;
+  if (view === null || !fixOf(finding).includes(migrationAdvice)) return null;
 
   const all = listProjectCommands(model).flatMap(({ name, intent }) =>
     intent.ui === 'console' && intent.of === 'command' && migrationCommandPattern.test(name) ? [intent] : [],

@@ -9,6 +9,7 @@ import type { LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { ListedError } from '../../systems/contract/pane.ts';
 import type { FeatureContext } from '../feature.ts';
 import { closeTopLayer, type ScreenLayout, type UiState } from '../layers.ts';
+import { listStackChanges } from '../overview/timeline.ts';
 import { performEntryIntent } from './entry-effects.ts';
 import { formatEntryLines } from './entry-lines.ts';
 import { createLogsModel } from './LogView.tsx';
@@ -231,7 +232,8 @@ function copy(context: LogEffectsContext, layout: ScreenLayout): void {
     return;
   }
 
-  const { remark } = chooseMasking(context);
+  // An opened entry is masked even in raw mode.
+  const remark = state().layers.at(-1)?.kind === 'log-entry' ? '' : chooseMasking(context).remark;
   const clipping = fitToClipboard(texts);
   const size = formatBytes(Buffer.byteLength(clipping.text));
   const lineCount = texts.length === 1 ? '1 line' : `${formatCount(texts.length)} lines`;
@@ -300,7 +302,7 @@ function jumpBetweenLogAndEvent(context: LogEffectsContext, layout: ScreenLayout
 
   const line = layout.log?.step(log.cursor, 0) ?? null;
   const ms = (line === null ? null : layout.log?.ms(line)) ?? now();
-  const next = selectNearestEvent(state(), view()?.events ?? [], ms);
+  const next = selectNearestEvent(state(), listStackChanges(view()?.events ?? []), ms);
   if (next === null) showMessage(context, 'the timeline has no events yet');
   else setState(next);
 }

@@ -70,10 +70,12 @@ function describeFocus(selector: EntrySelector): readonly string[] {
 }
 
 /** Says what is shown alone or muted, and how to see everything. */
-function selectionSpans({ focus }: LogLayer, { focused, muted }: LogPipeline): Spans {
+function selectionSpans({ focus, filter }: LogLayer, { focused, muted }: LogPipeline): Spans {
   if (focus !== null) {
     const entries = formatEntryCount(focused.count());
-    return [span(focused.isComplete ? entries : `${entries} so far`), span(' (Esc goes back)', 'faint')];
+    // Esc first ends a search.
+    const hint = filter === '' ? [span(' (Esc goes back)', 'faint')] : [];
+    return [span(focused.isComplete ? entries : `${entries} so far`), ...hint];
   }
   const mutes = muted.criterion;
   return mutes === null ? [] : [span(`a unmutes ${mutes.map(formatFieldValue).join(', ')}`, 'faint')];

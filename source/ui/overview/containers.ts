@@ -56,7 +56,10 @@ export const containersPane: Pane = {
     const foldsNotStarted = notStartedCount > 1 && notStartedCount < all.length;
     const mayFold = (row: Row): boolean =>
       !listsAll && !showStopped && !isSelected(row) && (row.isNotStarted ? foldsNotStarted : mayRest(row, report));
-    const folded = listed.filter((row) => mayFold(row) && (row.isNotStarted || isResting(row, report)));
+    // Of several jobs that are not done, only those that have failed take a row, which a service would lose.
+    const undone = listed.filter((row) => mayFold(row) && !row.isNotStarted && !isResting(row, report));
+    const unfolded = undone.filter(({ isFailing }) => isFailing || undone.length === 1);
+    const folded = listed.filter((row) => mayFold(row) && !unfolded.includes(row));
     const rows = (listsAll ? matching : own).filter((row) => !folded.includes(row));
 
     const table = (shown: readonly Row[]) => ({
@@ -93,8 +96,9 @@ export const containersPane: Pane = {
 
 /** Draws the row that the services without a running container share. */
 function drawFolded(rows: readonly Row[], { project }: Report, columns: number): Spans {
-  const ended = project === undefined ? 'stopped' : 'finished';
-  const groups = [...Map.groupBy(rows, ({ isNotStarted }) => (isNotStarted ? 'not started' : ended))];
+  const describeRun = (row: Row): string =>
+    project === undefined ? 'stopped' : isFinishedJob(row) ? 'finished' : 'unfinished';
+  const groups = [...Map.groupBy(rows, (row) => (row.isNotStarted ? 'not started' : describeRun(row)))];
   const counts = groups.map(([state, group]) => `${group.length} ${state}`).join(', ');
   const names = groups.flatMap(([, group]) => group.map(({ shownName }) => shownName)).join(', ');
   const hint = [span('  '), span('a', 'key'), span(' lists them', 'faint')];

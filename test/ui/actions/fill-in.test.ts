@@ -13,7 +13,7 @@ const stacks = {
 };
 const engines = {
   'this machine': { local: true, machine: {} },
-  'a desktop engine': { local: false, machine: { isOwnVirtualMachine: true } },
+  'a desktop engine': { local: false, machine: { isOnThisComputer: true } },
   'another machine': { local: false, machine: {} },
   'a forwarded port': { local: false, machine: { forwardsPorts: true } },
   'a lost engine': null,

@@ -82,6 +82,16 @@ test('a finished job is shown and noted only while it has not run with its curre
   ]);
 });
 
+test('several unfinished jobs share one row, so that no service loses its own', async () => {
+  const project = { profiles: [], inactiveServices: [] };
+  const waiting = { isJob: true, state: 'created', waitsFor: [{ service: 'migrate', until: 'completed' }] } as const;
+  const screen = await openProject({
+    ...projectOf({ db: {}, migrate: { isJob: true }, seed: waiting, web: {} }),
+    project,
+  });
+  expect(screen.text()).toMatch(/db +running.*\n.*web +running.*\n 2 unfinished: migrate, seed/);
+});
+
 test('services that never started share one row, until a lists them', async () => {
   const screen = await openProject(projects['four of thirteen services']);
   expect(screen.text()).toMatch(/worker +running.*\n 9 not started: admin, debug, .* a lists them\n/);

@@ -1,5 +1,8 @@
 import type { ErrorKind } from '../../../model/errors.ts';
 
+/** For a fix that begins so, the screen offers the team's own command. */
+export const migrationAdvice = "Run the application's migrations";
+
 /** The values that the text of a fix can mention. An unknown role or database is null. */
 export type FixContext = {
   /** What the first group of the pattern has captured. */

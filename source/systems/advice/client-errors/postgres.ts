@@ -1,6 +1,6 @@
 /** Recognises the errors that PostgreSQL's clients get, and gives the fix where the error shows one. */
 import { quoteIdentifier } from '../../clients/sql-identifier.ts';
-import { explainRole, type FixContext, type KnownClientError } from './known-error.ts';
+import { explainRole, type FixContext, type KnownClientError, migrationAdvice } from './known-error.ts';
 import { listTablePrivileges } from './privileges.ts';
 import { listTargets } from './statement-target.ts';
 
@@ -164,7 +164,7 @@ export const postgresErrors: readonly KnownClientError[] = [
     fix: (context) =>
       context.isJob
         ? `Correct the name in the statement of ${context.client}, or first run the step that creates it in ${nameDatabase(context)}.`
-        : `Run the application's migrations on ${nameDatabase(context)}, or correct the name.`,
+        : `${migrationAdvice} on ${nameDatabase(context)}, or correct the name.`,
   },
   {
     kind: 'missing-object',
