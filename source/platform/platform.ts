@@ -341,7 +341,7 @@ export function requireCapability<P extends object, Name extends keyof P & keyof
 
 /** Returns the name that confirms a change on another machine or on a cluster; null on this computer. */
 export const findRemoteName = ({ local, machine }: Pick<Platform, 'local' | 'machine'>): string | null =>
-  local || machine.isOwnVirtualMachine ? null : machine.name;
+  local || machine.isOnThisComputer ? null : machine.name;
 
 export type PlatformMachine = {
   /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
@@ -352,8 +352,8 @@ export type PlatformMachine = {
   readonly controlPort: number | null;
   /** Its published ports appear on this machine's loopback address, as those of a desktop engine do. */
   readonly forwardsPorts?: boolean;
-  /** It is a desktop engine's virtual machine on this computer, so a change there needs no `--yes-remote`. */
-  readonly isOwnVirtualMachine?: boolean;
+  /** It is a desktop engine's virtual machine, or the host of paws-top's container, so a change there needs no `--yes-remote`. */
+  readonly isOnThisComputer?: boolean;
   /** Its engine is Ubuntu's Docker snap. */
   readonly isSnap?: boolean;
   /** Translates an endpoint on that machine into one reachable from here; null if it is reachable only through the engine. */

@@ -77,7 +77,7 @@ async function locateEngine(
   const arePortsOnLoopback = isOwnSocket || sharedNamespace === 'network' || isDesktopVm;
   const resolveEndpoint = arePortsOnLoopback ? createPublishedPortResolver('127.0.0.1') : async () => null;
   // A loopback port may be a tunnel to the desktop engine of another computer.
-  const isOwnVirtualMachine = isSocket && isDesktopVm && isDesktopProduct(address, info);
+  const isOnThisComputer = isOwnSocket || (isSocket && isDesktopVm && isDesktopProduct(address, info));
   return {
     local: false,
     machine: {
@@ -85,7 +85,7 @@ async function locateEngine(
       addresses: [],
       controlPort,
       forwardsPorts: arePortsOnLoopback,
-      isOwnVirtualMachine,
+      isOnThisComputer,
       resolveEndpoint,
     },
   };

@@ -16,5 +16,5 @@ test.each([
   Object.defineProperty(process, 'platform', { value: 'darwin' });
   onTestFinished(() => void Object.defineProperty(process, 'platform', { value: platform }));
   const { machine } = await detectEngineMachine(new Docker(), address, info, null);
-  expect(machine.isOwnVirtualMachine).toBe(expected);
+  expect(machine.isOnThisComputer).toBe(expected);
 });

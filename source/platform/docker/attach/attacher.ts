@@ -75,7 +75,7 @@ function requireLocalContainer(
   { origin }: ContainerDetails,
   name: string,
 ): void {
-  if (!local && !machine.isOwnVirtualMachine) {
+  if (!local && !machine.isOnThisComputer) {
     const message = `cannot attach to ${name}: its engine is on another machine; run paws-top on ${machine.name}`;
     throw new StackError('precondition.attach-remote', message);
   }
