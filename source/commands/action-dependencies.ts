@@ -1,9 +1,11 @@
 import { StackError } from '../base/errors.ts';
 import { openActionJournal } from '../journal/action-journal.ts';
+import type { ComposeProject } from '../platform/compose/compose.ts';
 import { createNoFileError, nameUnchosenProject } from '../platform/compose/project/advice.ts';
 import { openProjectEngine } from '../platform/compose/project/config.ts';
 import { findComposeProject } from '../platform/compose/project/find.ts';
 import { connectPlatform } from '../platform/connect.ts';
+import type { ContainerSummary } from '../platform/container.ts';
 import { createDetailsNeededError, omitUninspected } from '../platform/listing.ts';
 import type { ActionDependencies } from '../systems/contract/actions/types.ts';
 import type { DrillMonitor } from '../systems/contract/drills/types.ts';
@@ -43,6 +45,18 @@ export async function openActionDependencies(
   const containers = async () =>
     (await platform.list(project)).filter(({ container }) => container.project === project);
 
+  async function findProject(all: readonly ContainerSummary[]): Promise<ComposeProject> {
+    const { omitted = [] } = platform;
+    const found = await findComposeProject({ ...options, containers: all, mayFetch: true });
+    // Changing the included stack ends by waiting for a healthy verdict, which needs every container's details.
+    if (found.isShipped && omitted.length > 0) throw createDetailsNeededError(omitted);
+    // Do not let the included stack stand in for this folder's project, whose Compose file the user has yet to choose.
+    const isIncludedStackFallback = found.isShipped && !all.some(({ container }) => container.project === project);
+    if (isIncludedStackFallback && project === (await nameUnchosenProject(process.cwd(), env)))
+      throw await createNoFileError(process.cwd(), env);
+    return found;
+  }
+
   const dependencies: ActionDependencies = {
     platform,
     env,
@@ -66,16 +80,10 @@ export async function openActionDependencies(
     },
     async compose() {
       const all = await platform.list(project);
-      const { omitted = [] } = platform;
-      const found = await findComposeProject({ ...options, containers: [...all, ...omitted], mayFetch: true });
-      // Changing the included stack ends by waiting for a healthy verdict, which needs every container's details.
-      if (found.isShipped && omitted.length > 0) throw createDetailsNeededError(omitted);
-      // Do not let the included stack stand in for this folder's project, whose Compose file the user has yet to choose.
-      const isIncludedStackFallback = found.isShipped && !all.some(({ container }) => container.project === project);
-      if (isIncludedStackFallback && project === (await nameUnchosenProject(process.cwd(), env)))
-        throw await createNoFileError(process.cwd(), env);
+      const found = await findProject([...all, ...(platform.omitted ?? [])]);
       return { project: found, containers: all, files: options.composeFile === null ? 'labels' : 'given' };
     },
+    composeProject: async () => findProject(await (platform.listPartly?.(() => false) ?? platform.list(project))),
     ...openActionJournal({ env, project, host, engine: platform.address, program, ...createHealDependencies(env) }),
   };
   return {

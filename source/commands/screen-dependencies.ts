@@ -364,8 +364,7 @@ async function createScreenActions(
       // A platform with its own deployer, such as Kubernetes, does not use Compose and so has no profiles.
       if (dependencies.platform.deployer !== undefined) return [];
       const { profileActions } = await import('../actions/changes/profiles.ts');
-      const { project } = await dependencies.compose();
-      return profileActions(project);
+      return profileActions(await dependencies.composeProject());
     },
     async findBlocker(dependencies) {
       const drill = drills.progress.get();

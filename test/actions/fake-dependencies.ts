@@ -136,6 +136,7 @@ export function fakeActionDependencies(
         check();
       }),
     compose: async () => (project === null ? refuse() : { project, containers: await list(), files: 'given' }),
+    composeProject: async () => project ?? refuse(),
     cli,
     assertMayChange: async () => {},
     pendingChanges: async () => [],

@@ -163,6 +163,9 @@ test("no change or drill causes a failover that would break a file in the contai
     expect(stdout + stderr, line).toMatch(/cache2: a failover would add its modules.*`loadmodule\s+\/tiny.so`/s);
     expect(code).toBe(line.startsWith('drill') ? 2 : 1);
   }
+  project.edit('compose.yaml', '  cache1:\n', '  cache1:\n    labels: [edited]\n');
+  expect(await project.paws('up --yes')).toMatchObject({ code: 1, stderr: expect.stringContaining('add its modules') });
+  project.edit('compose.yaml', '    labels: [edited]\n', '');
   expect(await project.send('cache1', 'role')).toMatch(/^master/);
 
   for (const name of ['cache1', 'cache2']) await project.exec(name, 'chmod', 'a-w', '/tmp/conf');

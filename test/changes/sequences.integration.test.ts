@@ -83,6 +83,16 @@ test("stop, restart and a restore run a service's hooks", async () => {
   await expectHooks('snapshot restore a --yes', ['pre_stop', 'post_start']);
   await expectHooks('stop --yes', ['pre_stop']);
   await expectHooks('start', ['post_start']);
+
+  const withToken = { ...web, post_start: hook(variable('TOKEN:?')) };
+  for (const [file, reason] of [
+    [{ ...definition, services: { web: withToken } }, /Does not run the hooks of web.*TOKEN|Runs no hooks.*TOKEN/s],
+    ['services: [', /Runs no hooks/],
+  ] as const) {
+    project.write('compose.yaml', file);
+    const { code, stderr } = await project.paws('restart web --yes', env);
+    expect({ code, stderr, hooks: takeLog() }).toEqual({ code: 0, stderr: expect.stringMatching(reason), hooks: [] });
+  }
 });
 
 test('after a change of password, a restore starts the application, and names the password', async () => {

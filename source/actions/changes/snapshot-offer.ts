@@ -28,7 +28,10 @@ async function addOffer({ danger }: Action, context: ActionContext, preview: Act
     offer,
     ...preview.choices.filter(({ input }) => input !== undefined),
   ];
-  return { ...preview, choices };
+  const { planSave } = await import('../../changes/snapshots/save-plan.ts');
+  const stop = (await planSave(context.dependencies, survey).catch(fallbackOnStackError(null)))?.stop;
+  const remarks = stop ? [`A snapshot stops the project for its copy, because ${stop.reason}.`] : [];
+  return { ...preview, choices, effects: [...preview.effects, ...remarks] };
 }
 
 async function explainFailure(error: unknown): Promise<never> {

@@ -7,20 +7,32 @@ import { type ProjectLaunch, toRemovalInput } from '../../platform/compose/proje
 /** By service with hooks: how Compose is run for it, and how many containers it has. */
 export type Hooks = ReadonlyMap<
   string,
-  { readonly input: ComposeInput; readonly profiles: readonly string[]; readonly replicas: number }
+  {
+    readonly input: ComposeInput;
+    readonly profiles: readonly string[];
+    readonly replicas: number;
+    /** Its required variables that have no value. A hook must not run with the stand-in that `input` has for them. */
+    readonly unset: readonly string[];
+  }
 >;
 
 /** What the Compose files say of some containers. It is empty if there are none that can be read. */
-export type Declared = { readonly services: readonly ComposeService[]; readonly hooks: Hooks };
+export type Declared = {
+  readonly services: readonly ComposeService[];
+  readonly hooks: Hooks;
+  /** Why Compose rejects the files, if it does. */
+  readonly fileProblem?: string;
+};
 
 export function listHooks(launch: ProjectLaunch | null): Hooks {
   if (launch === null) return new Map();
   const input = toRemovalInput(launch);
   const hooked = launch.services.filter(({ declared }) => declared.hasHooks);
   return new Map(
-    hooked.map(({ declared, containers }) => {
+    hooked.map(({ declared, containers, missingVariables }) => {
       const profiles = [...new Set([...launch.profiles, ...declared.profiles.slice(0, 1)])];
-      return [declared.name, { input, profiles, replicas: containers.length }];
+      const unset = missingVariables.filter((name) => !launch.services.some(({ shellValues }) => name in shellValues));
+      return [declared.name, { input, profiles, replicas: containers.length, unset }];
     }),
   );
 }
@@ -30,16 +42,22 @@ type OfService = { readonly service: string | null };
 /** Compose acts only on whole services. */
 export const findHooks = (hooks: Hooks, service: string | null, all: readonly OfService[]) => {
   const found = hooks.get(service ?? '');
-  return found?.replicas === all.filter((other) => other.service === service).length ? found : null;
+  const isWhole = found?.replicas === all.filter((other) => other.service === service).length;
+  return isWhole && found.unset.length === 0 ? found : null;
 };
 
-export function describeSkippedHooks(hooks: Hooks, all: readonly OfService[]): readonly string[] {
+export function describeSkippedHooks({ hooks, fileProblem }: Declared, all: readonly OfService[]): readonly string[] {
+  if (fileProblem !== undefined && all.length > 0)
+    return [`Runs no hooks, and does not follow depends_on: ${fileProblem}.`];
   const services = [...new Set(all.flatMap(({ service }) => service ?? []))];
   const skipped = services.filter((service) => hooks.has(service) && findHooks(hooks, service, all) === null);
-  if (skipped.length === 0) return [];
-  return [
-    `Does not run the hooks of ${formatList(skipped)}, because Compose runs them only for all replicas together.`,
-  ];
+  const byReason = Map.groupBy(skipped, (service) => {
+    const unset = hooks.get(service)?.unset ?? [];
+    return unset.length > 0
+      ? `Compose needs a value for ${formatList(unset)}`
+      : 'Compose runs them only for all replicas together';
+  });
+  return [...byReason].map(([why, names]) => `Does not run the hooks of ${formatList(names)}, because ${why}.`);
 }
 
 /** Groups the items so that each follows those whose services it depends on, also through services that are left out. */

@@ -1,6 +1,7 @@
 /** Observes containers that exist, for a change that takes them down or starts them one by one. */
 
 import { fallbackOnStackError, StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { plainStackName } from '../../base/topology.ts';
 import { findFailoverRefusals } from '../../guard/failover-harm.ts';
 import { describeStarts } from '../../guard/ignored-data.ts';
@@ -30,14 +31,22 @@ import {
   type ServicesObservation,
 } from './compose.ts';
 
+/** Files that are absent, as on a remote engine, are no problem. */
+const keepFileProblem = (error: unknown): string | null =>
+  error instanceof StackError && error.code.endsWith('.invalid-compose-file')
+    ? sanitizeLine(error.message)
+    : fallbackOnStackError(null)(error);
+
 export async function readDeclared(session: Session, state: StackState | null): Promise<Declared> {
   const isCompose = state?.report.containers.some(({ service }) => service !== null) ?? true;
-  const found = isCompose ? await session.compose().catch(fallbackOnStackError(null)) : null;
-  if (found === null) return { services: [], hooks: new Map() };
-  const { project, containers, files } = found;
-  const { services } = project.file;
-  const hasHooks = services.some((service) => service.hasHooks);
-  return { services, hooks: listHooks(hasHooks ? await readLaunch(session.engine, project, containers, files) : null) };
+  const readProject = async () => session.connection?.composeProject() ?? (await session.compose()).project;
+  const found = isCompose ? await readProject().catch(keepFileProblem) : null;
+  if (found === null || typeof found === 'string')
+    return { services: [], hooks: new Map(), ...(found !== null && { fileProblem: found }) };
+  const { services } = found.file;
+  if (!services.some(({ hasHooks }) => hasHooks)) return { services, hooks: new Map() };
+  const { project, containers, files } = await session.compose();
+  return { services, hooks: listHooks(await readLaunch(session.engine, project, containers, files)) };
 }
 
 async function requireState(session: Session): Promise<StackState> {

@@ -227,10 +227,9 @@ export function planContainers(observed: ContainersObservation, saves: Saves): [
 }
 
 /** Says where the change differs from Compose's. */
-function describeRemarks(
-  { request: { verb, byCommands, followsDependents }, services, hooks, state }: ContainersObservation,
-  targets: readonly Target[],
-) {
+function describeRemarks(observed: ContainersObservation, targets: readonly Target[]) {
+  const { request, services, state } = observed;
+  const { verb, byCommands, followsDependents } = request;
   const names = targets.map(({ service }) => service);
   const running = state.report.containers.filter((row) => row.state === 'running').map(({ service }) => service);
   const dependents = (verb === 'restart' ? services : [])
@@ -245,7 +244,7 @@ function describeRemarks(
   return {
     effects: [
       ...(dependents.length > 0 ? [remark] : []),
-      ...(verb === 'pause' ? [] : describeSkippedHooks(hooks, targets)),
+      ...(verb === 'pause' ? [] : describeSkippedHooks(observed, targets)),
     ],
     losses: verb === 'remove' ? [deleted] : (byCommands?.warnings.map((text) => `Note: ${text}.`) ?? []),
   };

@@ -67,7 +67,7 @@ export function planResume(observed: ResumeObservation, saves: Saves): Plan {
       ...order.effects,
       awaits === 'targets' ? effect : `Starts ${formatFullList(all.map(({ name }) => name))}${effect}`,
       ...describeSkippedHooks(
-        hooks,
+        observed,
         all.filter(({ verb }) => verb === 'start'),
       ),
       ...(notes ?? []),

@@ -74,6 +74,7 @@ export function planBeforeStart(start: ComposeStart, options: StartOptions, save
     lines: [],
     isHurried: true,
     ifFailed: 'continuing without a switchover',
+    mayFailOver: true,
   } as const;
   return [
     ...listStopped(start, options).map((name): Step => ({ kind: 'stop-included', name })),

@@ -1,6 +1,6 @@
 /** Plans a snapshot's save, restore or deletion, with the stop and the start that a copy needs. Pure. */
 import type { ComposeService } from '../../platform/compose/compose-file.ts';
-import { groupByDependencies } from '../containers/hooks.ts';
+import { describeSkippedHooks, groupByDependencies } from '../containers/hooks.ts';
 import type { SnapshotObservation } from '../observe/snapshot.ts';
 import type { ResumeRequest } from '../request.ts';
 import type { LiveContainer } from '../snapshots/halt.ts';
@@ -24,6 +24,7 @@ export function planSnapshot(observed: SnapshotObservation): Plan {
   }
 
   const expected = planCopy(observed, work);
+  const stopped = work.copy.stop?.stopped.map(({ details }) => details.container) ?? [];
   const healing: readonly Step[] = [
     { kind: 'heal', awaits: 'watchdog' },
     { kind: 'replan', request: { ...request, after: 'heal' }, expected, previous: observed },
@@ -31,7 +32,7 @@ export function planSnapshot(observed: SnapshotObservation): Plan {
   return createPlan({
     title: work.verb === 'save' ? 'snapshot' : 'restore',
     steps: request.after ? expected : healing,
-    effects,
+    effects: [...effects, ...describeSkippedHooks(observed, stopped)],
   });
 }
 

@@ -180,10 +180,12 @@ export async function planRestore(
     .flatMap((service) => checkLookup(request, service, nameHere, survey));
 
   const findLive = (saved: Source) => survey.sources.find(({ name }) => name === nameHere(saved));
-  const isNamedVolume = (saved: Source): boolean => 'volume' in saved && !isAnonymousVolume(saved.volume.name);
+  // A volume that exists, and that the survey lacks, may belong to another project by now.
+  const isDeletedVolume = (saved: Source): boolean =>
+    'volume' in saved && !isAnonymousVolume(saved.volume.name) && !survey.volumes.has(saved.volume.name);
   const replaced = wanted.flatMap((saved): Pair[] => {
     // The engine creates a deleted volume again.
-    const source = findLive(saved) ?? (isNamedVolume(saved) ? saved : undefined);
+    const source = findLive(saved) ?? (isDeletedVolume(saved) ? saved : undefined);
     return source === undefined ? [] : [{ source, saved }];
   });
   const unplaced = wanted.filter((saved) => !replaced.some((pair) => pair.saved === saved));
@@ -196,7 +198,9 @@ export async function planRestore(
   const kept = others.filter((source) => !emptied.includes(source));
   const omitted = [...survey.omitted, ...kept.map((source) => toOmission(source, 'not in the snapshot'))];
   const present = planCopy({ ...survey, sources: pairs.map(({ source }) => source), omitted });
-  const stop = planStop(present.containers, (container) => isInUndo(present, survey, container));
+  const stop = planStop(present.containers, dependencies.stackState(), (container) =>
+    isInUndo(present, survey, container),
+  );
   if (stop.obstacle !== null) refuse(snapshot, stop.obstacle);
 
   const restarts = startAdviceByKind[snapshot.kind] === undefined;

@@ -74,7 +74,7 @@ export async function planSave(dependencies: ActionDependencies, survey: Survey)
   if (reason === undefined) return plan;
   // A server that saves nothing would lose its data, and its memory can be copied while it runs.
   const stoppable = plan.containers.filter(({ memory }) => memory === undefined);
-  const stop = planStop(stoppable, () => false);
+  const stop = planStop(stoppable, dependencies.stackState(), () => false);
   if (stop.obstacle !== null) refuse(`${reason}, so the project must stop, but ${stop.obstacle}`);
   return { ...plan, stop: { ...stop, reason } };
 }

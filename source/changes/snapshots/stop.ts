@@ -1,5 +1,6 @@
 /** Selects the containers that must stop while their files are replaced or copied. Pure. */
 import { formatList } from '../../base/format.ts';
+import type { StackState } from '../../model/view.ts';
 import { type LiveContainer, toStep } from './halt.ts';
 
 const isServer = ({ server, access }: LiveContainer): boolean => access !== undefined || server !== undefined;
@@ -15,12 +16,20 @@ export type StopPlan = {
 /** Selects all containers except the servers whose data is not copied. */
 export function planStop(
   containers: readonly LiveContainer[],
+  state: StackState | null,
   isSaved: (container: LiveContainer) => boolean,
 ): StopPlan {
   const stopped = containers.filter(({ server, writes }) => writes || server === undefined);
   const temporary = stopped.filter(({ details }) => details.isAutoRemoved || details.origin.isOneOff);
-  const obstacle = `${formatList(temporary.map(({ name }) => name))} would not survive a stop; end it first`;
-  return { stopped, saved: stopped.filter(isSaved), obstacle: temporary.length === 0 ? null : obstacle };
+  const jobs = stopped.filter(({ details }) =>
+    state?.report.containers.some(({ id, isJob }) => isJob && id === details.container.id),
+  );
+  const say = (all: readonly LiveContainer[], why: string): string | null =>
+    all.length === 0 ? null : `${formatList(all.map(({ name }) => name))} ${why}`;
+  const obstacle =
+    say(temporary, 'would not survive a stop; end it first') ??
+    say(jobs, 'would repeat its job after a stop; wait until it has ended, or stop it');
+  return { stopped, saved: stopped.filter(isSaved), obstacle };
 }
 
 /** The journal's undo of a stop. */

@@ -32,7 +32,8 @@ export type Omission = {
 };
 
 export type Survey = ProjectServices &
-  Servers & { readonly sources: readonly Source[]; readonly omitted: readonly Omission[] };
+  Servers &
+  Pick<Engine, 'volumes'> & { readonly sources: readonly Source[]; readonly omitted: readonly Omission[] };
 
 /** The entry of `omitted` for the folders and external volumes that only unreadable Compose files name. */
 const unreadServices = 'the folders of services without a container';
@@ -105,7 +106,7 @@ export async function surveyProject(dependencies: ActionDependencies, known?: Pr
   ];
   const { sources, omitted } = applySettings(uses, settings, own.services);
   const unread = own.failure === undefined ? [] : [{ name: unreadServices, why: own.failure }];
-  return { ...own, servers, access, sources, omitted: [...omitted, ...unread] };
+  return { ...own, servers, access, volumes: engine.volumes, sources, omitted: [...omitted, ...unread] };
 }
 
 function applySettings(

@@ -20,6 +20,8 @@ export type MoveLeadersStep = {
   readonly isHurried?: boolean;
   /** Set if the change goes on without the move. It says what follows from that. */
   readonly ifFailed?: string;
+  /** Without the move, the members would fail over by themselves, so a harmful failover still ends the change. */
+  readonly mayFailOver?: boolean;
   /** The steps that are safe only after the move. */
   readonly ifMoved?: readonly Child[];
 };
@@ -28,7 +30,7 @@ export const moveLeaders: StepKind<MoveLeadersStep> = {
   ...changesNothing,
   describe: ({ lines }) => lines,
   children: ({ ifMoved = [] }) => ifMoved,
-  async run({ staying, lines, isHurried = false, ifFailed, ifMoved = [] }, context) {
+  async run({ staying, lines, isHurried = false, ifFailed, mayFailOver, ifMoved = [] }, context) {
     const { progress, signal } = context;
     const text = 'switch over, because the leader has changed since the plan was made';
     function onStep(kind: string): void {
@@ -45,6 +47,7 @@ export const moveLeaders: StepKind<MoveLeadersStep> = {
       progress.done(moves.length === 0 ? '' : `moved ${moves.length} to the members that stay`);
     } catch (error) {
       if (ifFailed === undefined || signal.aborted || !(error instanceof StackError)) throw error;
+      if (mayFailOver && error.code === 'precondition.harmful-failover') throw error;
       progress.note(`cannot move the leaders (${error.message}); ${ifFailed}`);
       return undefined;
     }

@@ -54,7 +54,8 @@ export const saveFirst: StepKind<SaveFirstStep> = {
     progress.step('snapshot');
     try {
       const command = await withStartContext(context, (start) => saveBeforeRemoval(start, containers, stopAll));
-      progress.done(command);
+      progress.done(command ?? '');
+      if (command === null) return { wayBack: 'no snapshot was saved, because snapshots.exclude lists the server' };
       return { wayBack: `to get the data of ${formatFullList(containers)} back: ${command}` };
     } catch (error) {
       if (signal.aborted || !(error instanceof StackError)) throw error;

@@ -57,6 +57,8 @@ export type HealthWaitOptions = {
   /** Reads the stack afresh, as `status` does. */
   readonly diagnose?: (() => Promise<Diagnosis | null>) | undefined;
   readonly timeoutMs?: number | undefined;
+  /** The flag, where there is no `patience`. It can only shorten the wait. */
+  readonly waitTimeout?: number | undefined;
   readonly patience?: Patience;
   readonly signal?: AbortSignal | undefined;
   readonly intervalMs?: number;
@@ -71,7 +73,7 @@ type ServiceRow = ProgressRow & { readonly details?: ContainerDetails };
 export async function waitForHealthyServices(options: HealthWaitOptions): Promise<void> {
   const { platform, project, services, progress, ready, signal, patience, intervalMs = 400 } = options;
   const startedAt = performance.now();
-  let timeoutMs = limitWait(options.timeoutMs ?? stackTimeoutMs, patience);
+  let timeoutMs = limitWait(Math.min(options.timeoutMs ?? stackTimeoutMs, options.waitTimeout ?? Infinity), patience);
   const isOverdue = (): boolean => performance.now() - startedAt > timeoutMs;
   const assertNoLastingCause = scheduleDiagnoses(options.diagnose);
   progress.step('health');

@@ -1,5 +1,6 @@
 import type { ProgressOutput } from '../../changes/progress.ts';
 import { type Session, withMembers } from '../../changes/session.ts';
+import { requireConsent } from '../consent.ts';
 import { printPlan } from './print-plan.ts';
 
 /** Makes the `saveSnapshot` of a request for consent; undefined on a platform without snapshots. */
@@ -14,7 +15,9 @@ export function offerSnapshot(
     withMembers(session, async (dependencies) => {
       const { proposeSave, saveFirst } = await import('../../changes/save-first.ts');
       const proposal = await proposeSave(dependencies);
-      printPlan(stderr, proposal.plans[0].effects);
+      const [{ effects, demand }] = proposal.plans;
+      printPlan(stderr, effects);
+      if (demand.need !== 'nothing') await requireConsent({}, { remote: demand.remote, signal });
       log((await saveFirst(proposal, { dependencies, signal, log })).text);
     });
 }

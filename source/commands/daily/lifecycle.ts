@@ -32,11 +32,11 @@ type Stack = Open & {
 const isRunning = ({ state }: ContainerRow): boolean => state === 'running' || state === 'restarting';
 const isStopped = (row: ContainerRow): boolean => !isRunning(row) && row.state !== 'paused';
 
-/** Empty if the stack has no Compose files that can be read. It inspects every container, so ask only where it matters. */
+/** Empty if the stack has no Compose files that can be read. */
 async function listDeclaredServices(dependencies: ActionDependencies, state: StackState): Promise<readonly string[]> {
   const isCompose = state.report.containers.some(({ service }) => service !== null);
-  const compose = isCompose ? await dependencies.compose().catch(fallbackOnStackError(null)) : null;
-  return compose?.project.file.services.map(({ name }) => name) ?? [];
+  const project = isCompose ? await dependencies.composeProject().catch(fallbackOnStackError(null)) : null;
+  return project?.file.services.map(({ name }) => name) ?? [];
 }
 
 /** With `needsContainers`, a named service must have one, as in Compose's `start`. */

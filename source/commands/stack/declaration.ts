@@ -79,6 +79,7 @@ export const down = declareCommand({
 const profileFlags = {
   add: list('NAME', 'switch this profile on (repeatable)', { completion: 'profile' }),
   remove: list('NAME', 'switch this profile off (repeatable)', { completion: 'profile' }),
+  waitTimeout,
   dryRun,
   yes,
   yesRemote,
@@ -128,6 +129,7 @@ export const init = declareCommand({
 });
 
 const snapshotFlags = {
+  waitTimeout,
   yes,
   yesRemote,
   dryRun,

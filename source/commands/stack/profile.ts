@@ -30,9 +30,9 @@ export async function profileCommand(context: CommandDependencies<ProfileFlags>)
   try {
     const opened = await runUntilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
-    const profile = parseProfileRequest(context, (await opened.dependencies.compose()).project);
+    const profile = parseProfileRequest(context, await opened.dependencies.composeProject());
     const progress = createProgressReporter({ output: stderr, env, color });
-    const session = toSession(opened.dependencies);
+    const session = { ...toSession(opened.dependencies), waitTimeoutMs: flags.waitTimeout };
     const command = { session, flags, stdout: stdout.stream, stderr, progress, signal, patienceMs };
     const proposal = await runUntilAborted(signal, () => propose(command, { kind: 'profile', profile, options: {} }));
     const plan = toProfilePlan(proposal.plans[0], (danger) => mayAccept(command, danger));

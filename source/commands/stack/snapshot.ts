@@ -111,7 +111,8 @@ async function change(
 ): Promise<number> {
   const { flags, stdout, stderr, env, color } = context;
   const progress = createProgressReporter({ output: stderr, env, color });
-  const command = { session: toSession(dependencies), flags, stdout: stdout.stream, stderr, progress, signal };
+  const session = { ...toSession(dependencies), waitTimeoutMs: flags.waitTimeout };
+  const command = { session, flags, stdout: stdout.stream, stderr, progress, signal };
   const proposal = await propose(command, request);
   const [plan] = proposal.plans;
   const consent = await confirm(command, plan);

@@ -131,10 +131,14 @@ class ContainerReader {
     const { needed = [], others = [] } = Object.groupBy(await this.#listSummaries(), (entry) =>
       needsDetails(toContainerSummary(entry)) ? 'needed' : 'others',
     );
-    return [...(await this.#inspectAll(needed)), ...others.map(toContainerSummary)];
+    return [...(await this.#inspectAll(needed, others)), ...others.map(toContainerSummary)];
   }
 
-  async #inspectAll(summaries: readonly ListEntry[]): Promise<readonly ListedContainer[]> {
+  /** The `others` keep what an earlier list has found out about them. */
+  async #inspectAll(
+    summaries: readonly ListEntry[],
+    others: readonly ListEntry[] = [],
+  ): Promise<readonly ListedContainer[]> {
     // The workers share this iterator, so each container is inspected once.
     const queue = summaries.values();
     const containers: ListedContainer[] = [];
@@ -147,7 +151,8 @@ class ContainerReader {
     };
 
     await Promise.all(Array.from({ length: maxConcurrentInspects }, worker));
-    this.#lastListedById = new Map(containers.map((details) => [details.container.id, details]));
+    const known = [...others.flatMap(({ Id }) => this.lastListed(Id) ?? []), ...containers];
+    this.#lastListedById = new Map(known.map((details) => [details.container.id, details]));
     // The answers arrive in any order, and two plans for an unchanged stack must name its containers alike.
     return containers.sort((a, b) => compareByName(a.container, b.container));
   }

@@ -111,6 +111,7 @@ async function openProject(existing: readonly string[]) {
     stackState: () => null,
     containers: () => platform.list(),
     compose: async () => ({ project, containers: await platform.list(), files: 'given' }),
+    composeProject: async () => project,
   };
 
   async function switchTo(profile: string, stoppedAfterPlan?: string): Promise<readonly string[]> {

@@ -7,7 +7,17 @@ import { runCli } from '../../helpers/cli.ts';
 import { resolveImage } from '../../platform/images/stand-ins.ts';
 import { createProject, type OwnProject, server } from '../compose/own-project.ts';
 import { database, sql } from '../compose/shop.ts';
-import { cache, findUndo, folderOf, listSnapshots, redis, startProject, storeOf, succeed } from './shop.ts';
+import {
+  cache,
+  findUndo,
+  folderOf,
+  listSnapshots,
+  redis,
+  runStranger,
+  startProject,
+  storeOf,
+  succeed,
+} from './shop.ts';
 
 const timeout = 300_000;
 const web = (...volumes: string[]) => ({ ...server, volumes });
@@ -62,6 +72,52 @@ test("only a newer volume of the project's own is emptied, and it is filled from
     '/adopted/mine\n/etc/skel/.profile\n/external/mine',
   );
   expect(await redis(project, 'get k')).toBe('v');
+});
+
+test('a volume that the project no longer mounts is not restored under a stranger', { timeout }, async () => {
+  const project = await startProject({ web: web('data:/data') }, ['data']);
+  const shared = `${project.name}-shared`;
+  await execa('docker', ['volume', 'create', shared]);
+  onTestFinished(async () => void (await execa('docker', ['volume', 'rm', shared])));
+  const define = (...mounts: string[]) => ({
+    services: { web: web('data:/data', ...mounts) },
+    volumes: { data: null, shared: { name: shared, external: true } },
+  });
+  project.write('compose.yaml', define('shared:/shared'));
+  await project.compose('up --detach');
+  await succeed(project, 'snapshot save a');
+  project.write('compose.yaml', define());
+  await project.compose('up --detach');
+  await runStranger(shared, `${shared}:/shared`, 'sleep', '1000');
+  await execa('docker', ['exec', shared, 'touch', '/shared/theirs']);
+
+  expect(await succeed(project, 'snapshot restore a --yes')).toContain(`Does not restore ${shared}`);
+  expect((await execa('docker', ['exec', shared, 'ls', '/shared'])).stdout).toBe('theirs');
+});
+
+test('a restore is refused while a job runs, because it would run again', { timeout }, async () => {
+  const project = await startProject({ web: web('data:/data'), seed: server }, ['data'], {
+    '.paws-top.yaml': { jobs: { seed: 'always' } },
+  });
+  await succeed(project, 'snapshot save a');
+  expect(await project.paws('snapshot restore a --yes')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('seed would repeat its job'),
+  });
+  await project.compose('stop seed');
+  await succeed(project, 'snapshot restore a --yes');
+  expect(await project.running()).toEqual(['web-1']);
+});
+
+test('down saves a persistent Redis without a volume, unless the project file excludes it', { timeout }, async () => {
+  const project = await startProject({ cache: await cache('--appendonly yes') });
+  await redis(project, 'set k v');
+  expect(await succeed(project, 'down --yes')).toContain('snapshot restore before-down');
+  project.write('.paws-top.yaml', { snapshots: { exclude: ['cache'] } });
+  await project.compose('up --detach --wait');
+  await redis(project, 'set k v');
+  expect(await succeed(project, 'down --yes')).toContain('no snapshot was saved');
+  expect(await project.running()).toEqual([]);
 });
 
 test('an unrelated folder of the same name must name the folder of a snapshot', { timeout }, async () => {

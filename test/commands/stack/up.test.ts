@@ -231,6 +231,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
         containers: await engine.list(),
         files: 'given',
       }),
+      composeProject: () => loadComposeProject({ project, composeFile, env }),
       assertMayChange: async () => {},
       pendingChanges: async () => [],
       undoLeftovers: async () => {},

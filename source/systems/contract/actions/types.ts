@@ -184,6 +184,8 @@ export type ActionDependencies = {
   readonly engine: ProjectEngine;
   /** Finds the Compose project, whether or not it runs. @throws StackError `precondition` if there is no file */
   readonly compose: () => Promise<ComposeDependencies>;
+  /** Like `compose`, for a caller that needs only the files. It inspects no container. */
+  readonly composeProject: () => Promise<ComposeProject>;
   /**
    * Refuses a change with `--read-only`, or if this folder does not select the project, as when another checkout has
    * started it. @throws StackError
