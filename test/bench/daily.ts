@@ -1,5 +1,5 @@
 /**
- * Times the daily commands, on pipes, beside Compose's and beside another build's.
+ * Times the daily commands, on pipes, and the daily keys, beside Compose's and beside another build's.
  * `npm run bench -- daily --against OTHER/dist/cli.js [--sizes 4,60] [--rounds 9] [--only PATTERN]`
  * With `--included PROJECT`, it times the commands that change nothing on that included stack, which must be running.
  */
@@ -9,6 +9,7 @@ import { execa } from 'execa';
 import { createProject, server } from '../changes/compose/own-project.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
 import { resolveImage } from '../platform/images/stand-ins.ts';
+import { keyRows, timeKeys } from './daily-keys.ts';
 import { createOwnCache } from './own-cache.ts';
 import { cpuMeter } from './processes.ts';
 import { quantile } from './quantile.ts';
@@ -127,6 +128,21 @@ async function measureStack({ title, cwd, name, rows }: Stack): Promise<void> {
   }
 }
 
+/** The builds take turns as a whole, because two screens would share the cores. */
+async function measureKeys(title: string, cwd: string): Promise<void> {
+  const byBuild: (readonly number[])[] = [];
+  for (const build of builds) byBuild.push(await timeKeys(build, cwd, rounds));
+  for (const [index, { key, compose }] of keyRows.entries()) {
+    const peers = compose === undefined ? [] : [{ argv: ['docker', 'compose', ...toWords(compose)], env: {} }];
+    const theirs = (await timeInTurns(peers, cwd, null))[0]?.wallMs ?? Number.NaN;
+    const [other = 0, own = 0] = byBuild.map((times) => times[index]);
+    const times = [theirs, other, own].map((ms) => ms.toFixed());
+    const ratios = [own / other, other / theirs, own / theirs].map((ratio) => ratio.toFixed(2));
+    const cells = [title, `the key \`${key}\``, ...times, ...ratios, '–'];
+    process.stdout.write(`| ${cells.join(' | ').replaceAll('NaN', '–')} |\n`);
+  }
+}
+
 async function measureProject(size: number): Promise<void> {
   const environment = { DATABASE_URL: 'postgres://postgres:example@db/shop', REDIS_URL: 'redis://cache' };
   const services: Record<string, object> = {
@@ -147,6 +163,7 @@ async function measureProject(size: number): Promise<void> {
   try {
     await project.compose('up --wait');
     await measureStack({ title: `${size} services`, cwd: project.folder, rows: projectRows });
+    if (new RegExp(values.only).test('keys')) await measureKeys(`${size} services`, project.folder);
   } finally {
     await project.remove();
   }
