@@ -9,6 +9,6 @@ export const env = declareCommand({
   flags: envFlags,
   details:
     'Prints DATABASE_URL, the PG variables and REDIS_URL for an application on this machine, by default for a POSIX shell. It prints passwords: keep its output out of logs and version control. See "paws-top help ci".',
-  exitCodes: { 0: 'done', 1: 'no database can be reached from this machine', 69: 'no engine' },
+  exitCodes: { 0: 'done', 1: 'PostgreSQL, or a Redis that is alone, cannot be reached', 69: 'no engine' },
   examples: ['eval "$(paws-top env)"', 'paws-top env --dotenv'],
 });

@@ -27,7 +27,8 @@ export async function findDifferentInput(
   if (describeFileFlags(ours) !== describeFileFlags(theirs)) return 'it has other Compose files';
 
   const names = new Set([...Object.keys(ours.env), ...Object.keys(theirs.env)]);
-  names.delete(startupEnvVarNames.composeFlags);
+  // In a file, TERM is the signal. Compose is given the project's folder as PWD.
+  for (const name of [startupEnvVarNames.composeFlags, 'TERM', 'PWD']) names.delete(name);
   // Two terminals always differ in some variables, so only those count that paws-top or a file can use.
   const different = [...names].filter((name) => ours.env[name] !== theirs.env[name]);
   const paths = [...[...folders, ours.folder].map(projectFileIn), ...(await listComposeFiles(containers))];

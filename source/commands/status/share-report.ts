@@ -105,8 +105,8 @@ async function makeAnswer(question: ReportQuestion, { monitor }: Options): Promi
   const shown = question.format.isOneLine && !question.needsOk ? readShownReport(monitor) : null;
   if (shown !== null) debug?.write('run', 'status gets the verdict that is shown');
   const report = shown ?? (await monitor.makeFreshReport({ isReadOnly: question.isReadOnly }));
-  // `status` gives a slow member or engine more time than a screen does.
-  if (report === null || report.verdict.level === 'unknown') return null;
+  // For a fresh report, `status` gives a slow member or engine more time than a screen does.
+  if (report === null || (shown === null && report.verdict.level === 'unknown')) return null;
   if (question.needsOk && (report.verdict.level !== 'ok' || report.verdict.reasons.length > 0)) return null;
 
   const { formatReport } = await import('./status.ts');

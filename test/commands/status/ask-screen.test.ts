@@ -115,6 +115,13 @@ test.each<[string, ...Parameters<typeof openOutdatedScreen>]>([
   await expect.poll(() => ask({ line: true }), patience).toEqual({ text: 'DOWN paws\n', exitCode: 2 });
 });
 
+test('--line prints an unknown verdict too, instead of waiting for the silent member', async () => {
+  const { monitor } = await openOutdatedScreen(0);
+  const view = monitor.store.get() as StackView;
+  vi.spyOn(monitor.store, 'get').mockReturnValue({ ...view, report: withLevel(view.report, 'unknown') });
+  await expect.poll(() => ask({ line: true }), patience).toEqual({ text: 'UNKNOWN paws\n', exitCode: 3 });
+});
+
 test('what the screen shows ends no wait, and is not printed once the screen has stopped watching', async () => {
   const { monitor } = await openOutdatedScreen(0);
   expect(await ask({ line: true, wait: true })).toBeNull();
@@ -133,7 +140,7 @@ test('a screen that stays silent is given up', async () => {
 test("a variable counts if one of the stack's files mentions it, and a project file unless it is the stack's own", async () => {
   const elsewhere = join(folder, 'elsewhere');
   mkdirSync(elsewhere);
-  writeFileSync(join(folder, 'compose.yaml'), 'services: { db: { image: "redis:$TAG" } }');
+  writeFileSync(join(folder, 'compose.yaml'), 'services: { db: { image: "redis:$TAG", command: trap exit TERM } }');
   writeFileSync(join(folder, '.paws-top.yaml'), 'redis: { password: $SECRET }');
   const labels = {
     'com.docker.compose.project.working_dir': folder,
@@ -143,7 +150,7 @@ test("a variable counts if one of the stack's files mentions it, and a project f
   const compare = (variables: NodeJS.ProcessEnv) =>
     findDifferentInput(containers, { env, folder }, { env: { ...env, ...variables }, folder: elsewhere });
 
-  expect(await compare({ UNUSED: '1' })).toBeNull();
+  expect(await compare({ UNUSED: '1', TERM: 'tmux-256color' })).toBeNull();
   expect(await compare({ TAG: '8' })).toContain('TAG');
   expect(await compare({ SECRET: 'other' })).toContain('SECRET');
   writeFileSync(join(elsewhere, '.paws-top.yaml'), '{}');
