@@ -50,7 +50,9 @@ function rewordVerdict(event: StackEvent): StackEvent {
   const text = event.text
     .replace(/^containers (?:\w+ →|remains) (?!ok)\w+: /, '')
     .replace(/^containers \w+ → /, 'the services are ')
-    .replace(/^(\S+) \w+ → /, '$1 is ');
+    .replace(/^(\S+) \w+ → /, '$1 is ')
+    // The problem that has ended would read as a contradiction.
+    .replace(/ ok: resolved: .*/, ' ok');
   return { ...event, text };
 }
 
