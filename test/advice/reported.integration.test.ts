@@ -241,7 +241,7 @@ listen api
   const project = define({ api: node(listen('::')), haproxy }, { 'haproxy.cfg': config });
   await project.compose('up -d');
   const { mend } = await waitForFixThat(project.name, /the folder \/var\/run,/);
-  project.edit('haproxy.cfg', '/var/run/haproxy.sock', /such as (\S+),/.exec(mend)?.[1] ?? '');
+  project.edit('haproxy.cfg', '/var/run/haproxy.sock', /or else (\S+\.sock)/.exec(mend)?.[1] ?? '');
   await project.up();
   await waitForRepair('--project', project.name);
 }, 180_000);
@@ -381,7 +381,7 @@ test('the errors that a restart by paws-top causes are not listed, unlike those 
   const project = define({ db: await database(), web });
   await project.compose('up -d');
   const listErrors = async () =>
-    (await project.paws('status --verbose')).stdout.match(/^ *web +.*postgres: .*/gm) ?? [];
+    (await project.paws('status --verbose')).stdout.match(/^ *web +.*\n +postgres: .*/gm) ?? [];
 
   expect((await project.paws('restart db --yes')).code).toBe(0);
   expect((await project.status()).evidence?.errors).toContainEqual(expect.objectContaining({ isFromChange: true }));

@@ -140,7 +140,8 @@ test('a busy project is saved at one instant, and is healthy afterwards', { time
     environment,
     volumes: ['uploads:/uploads'],
   };
-  const project = await startShop({ web });
+  // The image of `web` lacks Perl, which a copy of the uploads needs.
+  const project = await startShop({ web, idle: server });
   await project.exec('web', 'touch', '/uploads/go');
   await until('the client writes', async () => (await readState(project))[0] !== 'one');
   expect(await succeed(project, 'snapshot save busy')).toMatch(/paused .* for [\d.]+ s/);

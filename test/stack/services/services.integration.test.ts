@@ -110,20 +110,17 @@ test("env prints the application's login, and not the superuser's", async () => 
   expect(await readLogin()).not.toContain('of-the-owner');
 });
 
-test('the doctor is unknown after a failed read', async () => {
+test('the doctor names a log that is not kept, which is no failed read', async () => {
   const project = create({ web: node(listen('::'), { ...published, logging: { driver: 'none' } }) });
   expect((await project.paws('up .')).code).toBe(0);
   const { findings, incomplete, unread } = await project.json('doctor');
   expect({ incomplete, unread }).toMatchObject({
-    incomplete: true,
+    incomplete: undefined,
     unread: expect.arrayContaining([expect.stringContaining('log of web')]),
   });
 
   // What the doctor says of this machine must not decide the exit code.
   project.write('.paws-top.yaml', { accept: findings.map(({ check }: { check: string }) => check) });
-  expect(await project.paws('doctor')).toMatchObject({ code: 3, stdout: expect.stringContaining('incomplete') });
-  project.edit('compose.yaml', 'driver: none', 'driver: json-file');
-  expect((await project.paws('up . --yes')).code).toBe(0);
   const healthy = await project.paws('doctor');
   expect(healthy.code, healthy.stdout).toBe(0);
 });
@@ -495,13 +492,5 @@ if (runsLongScenarios()) {
       level: 'degraded',
       reasons: expect.arrayContaining([expect.objectContaining({ text: expect.stringMatching(/api.*web depends/) })]),
     });
-  });
-
-  test('a service that keeps no log does not make the doctor incomplete', async () => {
-    const project = create({ web: { ...server, logging: { driver: 'none' } } });
-    await project.compose('up -d');
-    const { incomplete, unread } = await project.json('doctor');
-    expect(unread.join()).toContain('logging driver');
-    expect(incomplete).toBeUndefined();
   });
 }
