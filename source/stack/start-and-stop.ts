@@ -154,7 +154,8 @@ export class StartAndStopTracker {
 
   /** Whether a start, a stop or a requested change explains why this component is not ok. */
   #isExpected(component: StackComponent, report: Report, at: number): boolean {
-    if (component === 'engine' || report.project === undefined) return false;
+    if (report.project === undefined) return false;
+    if (component === 'engine') return this.#isEngineBusyWithTransition(report, at);
     if (this.#changing.has(component) && !this.#crashed.has(component)) return true;
     if (this.#isComingUp || report.project.state === 'stopping' || this.#isGoingDown(report, at)) return true;
     // In a running project, a server that stops or starts is an outage or a loss of redundancy.
@@ -169,6 +170,19 @@ export class StartAndStopTracker {
           (code === 'containers.starting' || code === 'containers.not-running') &&
           members.every((name) => inTransition.includes(name)),
       );
+  }
+
+  /** Docker locks a container while it starts it, which can outlast an inspection (moby daemon/start.go, containerStart). */
+  #isEngineBusyWithTransition({ verdict, containers }: Report, at: number): boolean {
+    const inTransition = containers.filter((row) => this.#isInTransition(row)).map(formatContainerLabel);
+    const problems = problemsOf(verdict).filter(({ system }) => system === 'engine');
+    return (
+      problems.length > 0 &&
+      !this.#hasStalled(at) &&
+      problems.every(
+        ({ code, member = '' }) => code === 'engine.container-not-inspected' && inTransition.includes(member),
+      )
+    );
   }
 
   /** Whether servers are being stopped together with applications, and none has failed by itself. */

@@ -49,11 +49,18 @@ function watch() {
     return change(services, exited(0));
   }
 
+  function failInspection(service: string) {
+    const container = snapshot.containers.find((row) => row.service === service)?.name ?? '';
+    const problem = { kind: 'timeout', message: 'the engine did not answer', cause: null, tookMs: 2_000 } as const;
+    snapshot = { ...snapshot, uninspected: [{ container, problem, detailsAt: at }] };
+    return wait(0);
+  }
+
   const wait = (ms: number) => change(/./, {}, ms);
   wait(0);
   const incidents = () => log.incidents.map(({ system, to }) => `${system} ${to === null ? 'open' : 'closed'}`);
   const alarms = () => log.events.filter(({ level }) => level === 'bad' || level === 'warning').map(({ text }) => text);
-  return { change, record, stop, wait, incidents, alarms, request, tracker, log };
+  return { change, record, stop, wait, incidents, alarms, request, tracker, log, failInspection };
 }
 
 test('a project that stops and starts in stages leaves no incident', () => {
@@ -188,4 +195,19 @@ test.for([
   change(/backend/, exited(137));
   const event = log.events.find(({ code }) => code === 'container.killed');
   expect([event?.level, event?.isRequested]).toEqual(['bad', isRequested]);
+});
+
+test('a container that the engine cannot inspect is an incident, unless it is just being started', () => {
+  const created = watch();
+  created.change(/backend/, { state: 'created', health: 'none' });
+  expect(created.failInspection('backend').verdict.reasons).toContainEqual(
+    expect.objectContaining({ code: 'engine.container-not-inspected' }),
+  );
+  expect(created.incidents()).toEqual([]);
+  created.wait(31_000);
+  expect(created.incidents()).toContain('engine open');
+
+  const settled = watch();
+  settled.failInspection('backend');
+  expect(settled.incidents()).toEqual(['engine open']);
 });
