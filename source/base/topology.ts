@@ -282,8 +282,10 @@ const toSortKey = (name: string): string => name.toLowerCase().replace(/\d+/g, (
 
 /** Compares names in natural order, so that etcd10 comes after etcd9. Creating an Intl.Collator takes 18 ms. */
 export function compareByName(a: { readonly name: string }, b: { readonly name: string }): number {
-  const [first, second] = [toSortKey(a.name), toSortKey(b.name)];
-  return Number(first > second) - Number(first < second);
+  const first = toSortKey(a.name);
+  const second = toSortKey(b.name);
+  if (first === second) return 0;
+  return first < second ? -1 : 1;
 }
 
 /** Default networks, which do not indicate that containers belong together. */

@@ -29,9 +29,14 @@ async function addOffer({ danger }: Action, context: ActionContext, preview: Act
     ...preview.choices.filter(({ input }) => input !== undefined),
   ];
   const { planSave } = await import('../../changes/snapshots/save-plan.ts');
-  const stop = (await planSave(context.dependencies, survey).catch(fallbackOnStackError(null)))?.stop;
-  const remarks = stop ? [`A snapshot stops the project for its copy, because ${stop.reason}.`] : [];
-  return { ...preview, choices, effects: [...preview.effects, ...remarks] };
+  try {
+    const { stop } = await planSave(context.dependencies, survey);
+    const remarks = stop ? [`A snapshot stops the project for its copy, because ${stop.reason}.`] : [];
+    return { ...preview, choices, effects: [...preview.effects, ...remarks] };
+  } catch (error) {
+    if (!(error instanceof StackError)) throw error;
+    return { ...preview, effects: [...preview.effects, `Note: ${error.message.replaceAll('\n', '; ')}.`] };
+  }
 }
 
 async function explainFailure(error: unknown): Promise<never> {

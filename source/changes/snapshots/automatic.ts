@@ -51,23 +51,16 @@ export async function planBeforeImport(
 
 /**
  * Saves the data that the removal of these containers would lose. `stop` must stop them, so that the snapshot has the last
- * write. Returns the command that brings the data back, or null if the project file excludes it all. The caller holds the
- * stack's lock. @throws StackError
+ * write. Returns the command that brings the data back. The caller holds the stack's lock. @throws StackError
  */
 export async function saveBeforeRemoval(
   context: SnapshotContext,
   containers: readonly string[],
   stop: () => Promise<unknown>,
-): Promise<string | null> {
+): Promise<string> {
   const { dependencies, signal } = context;
   const whole = await surveyProject(dependencies);
-  const isExcluded = ({ name }: Service): boolean =>
-    !whole.sources.some(({ services }) => services.includes(name)) &&
-    whole.omitted.some((omission) => omission.service === name && omission.isExcluded);
-  const own = whole.services.filter(
-    (service) => containers.includes(nameContainer(service, dependencies.project)) && !isExcluded(service),
-  );
-  if (own.length === 0) return null;
+  const own = whole.services.filter((service) => containers.includes(nameContainer(service, dependencies.project)));
   const plan = planCopy(narrowSurvey(whole, own));
   assertHasData(plan, own);
   // This fails before anything has stopped if no image will do. The stop may also kill a server before it has saved.

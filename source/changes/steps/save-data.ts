@@ -54,8 +54,7 @@ export const saveFirst: StepKind<SaveFirstStep> = {
     progress.step('snapshot');
     try {
       const command = await withStartContext(context, (start) => saveBeforeRemoval(start, containers, stopAll));
-      progress.done(command ?? '');
-      if (command === null) return { wayBack: 'no snapshot was saved, because snapshots.exclude lists the server' };
+      progress.done(command);
       return { wayBack: `to get the data of ${formatFullList(containers)} back: ${command}` };
     } catch (error) {
       if (signal.aborted || !(error instanceof StackError)) throw error;

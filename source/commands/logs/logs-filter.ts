@@ -40,7 +40,7 @@ export function createLogFilter({ level, test, exclude, context }: LogFilterOpti
 
 /** Drops the entries that match, and the further lines of the others that do. A fragment goes with its entry. */
 function createExcluder(test: RegexMatcher['test']) {
-  const hiddenStreams = new Set<string>();
+  const isHiddenByStream = new Map<string, boolean>();
   return async (entries: readonly QueuedEntry[]): Promise<readonly QueuedEntry[]> => {
     // For each entry, one text stands for the whole of it, and one for each further line.
     const texts = entries.flatMap(({ lines, isFragment }) => {
@@ -51,8 +51,8 @@ function createExcluder(test: RegexMatcher['test']) {
     return entries.flatMap((entry) => {
       const [first, ...rest] = entry.lines.filter(() => !results.next().value);
       const stream = identifyStream(entry);
-      if (!entry.isFragment) hiddenStreams[first === entry.lines[0] ? 'delete' : 'add'](stream);
-      return first === undefined || hiddenStreams.has(stream) ? [] : [{ ...entry, lines: [first, ...rest] }];
+      if (!entry.isFragment) isHiddenByStream.set(stream, first !== entry.lines[0]);
+      return first === undefined || isHiddenByStream.get(stream) ? [] : [{ ...entry, lines: [first, ...rest] }];
     });
   };
 }

@@ -56,13 +56,15 @@ function judgeError(log: ClassifiedLog, group: readonly ErrorEntry[], now: numbe
   const others = log.entries.listOthers().filter(({ at }) => at > firstAt);
   const messages = Map.groupBy(others, ({ text }) => toLineTemplate(text));
   // The most frequent message stands for a round, or for a job. In a server's log, it would be about requests.
-  const counts = answers.length > 0 ? [] : [...messages.values()].map(({ length }) => length);
+  // One that first came after the last error may be another symptom, so it does not count.
+  const known = [...messages.values()].filter((same) => same.some(({ at }) => at <= lastAt));
+  const counts = answers.length > 0 ? [] : known.map(({ length }) => length);
   const rounds = Math.max(group.length, ...counts);
   if (group.length < minShare * rounds) return null;
 
   // Only the log can end the failure: it goes on without the error, or says something that it never said in between.
   const overdueAt = lastAt + 2 * usualPauseMs + 2_000;
-  const hasNews = messages.values().some((same) => same.every(({ at }) => at > lastAt));
+  const hasNews = known.length < messages.size;
   if (others.some(({ at }) => at > overdueAt) || (now > overdueAt && hasNews)) return null;
 
   const share = `in ${group.length} of its last ${rounds} rounds (${formatShare(group.length, rounds)})`;

@@ -67,7 +67,6 @@ export class LogSource {
   #keptCharacters = 0;
   #isFollowing = false;
   /** A container keeps its logging driver, so one that cannot be read is not asked again. */
-  /** Its logging driver keeps no log, so `failure` is for good. */
   isUnreadable = false;
   /** The exit up to which the log has been read. NaN equals no value, so the first read always happens. */
   #readExitAt: number | null | undefined = Number.NaN;

@@ -109,14 +109,16 @@ test('a restore is refused while a job runs, because it would run again', { time
   expect(await project.running()).toEqual(['web-1']);
 });
 
-test('down saves a persistent Redis without a volume, unless the project file excludes it', { timeout }, async () => {
+test('down saves a persistent Redis without a volume, or else is refused', { timeout }, async () => {
   const project = await startProject({ cache: await cache('--appendonly yes') });
   await redis(project, 'set k v');
   expect(await succeed(project, 'down --yes')).toContain('snapshot restore before-down');
   project.write('.paws-top.yaml', { snapshots: { exclude: ['cache'] } });
   await project.compose('up --detach --wait');
   await redis(project, 'set k v');
-  expect(await succeed(project, 'down --yes')).toContain('no snapshot was saved');
+  expect(await project.paws('down --yes')).toMatchObject({ code: 1 });
+  expect(await redis(project, 'get k')).toBe('v');
+  expect(await succeed(project, 'down --yes --allow-data-loss')).toContain('no snapshot was saved');
   expect(await project.running()).toEqual([]);
 });
 

@@ -179,9 +179,11 @@ test("a worker's failure ends when its log goes on without it, and silence only 
 test("the jobs after a worker's last error count for its share", async () => {
   const jobs = (count: number) => Array.from({ length: count }, (_, index) => `job ${index} done`).join('\n');
   const failed = Array(3).fill(`${jobs(10)}\nERROR the provider timed out`);
-  const timing = { pauseMs: 20_000, ageMs: 0 };
+  // The next error is not overdue yet.
+  const timing = { pauseMs: 20_000, ageMs: -15_000 };
   expect((await judge(failed, timing)).level).toBe('degraded');
-  expect((await judge([...failed, jobs(100)], timing)).level).toBe('ok');
+  expect((await judge([...failed, jobs(45)], timing)).level).toBe('ok');
+  expect((await judge([...failed, jobs(45).replaceAll('done', 'postponed')], timing)).level).toBe('degraded');
 });
 
 test('different errors, summaries, a missing collector, and errors that are answered with 4xx are no failure', async () => {
